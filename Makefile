@@ -83,7 +83,7 @@ check: .venv/dev.stamp ## check spelling, lint, formatting, types, import rules 
 	@$(BIN)/lint-imports
 	@$(BIN)/python -m tests.support.dead_code
 
-bench: .venv/dev.stamp ## measure the speeds that users feel, or all (ALL=1), or some (ONLY="ingest fetch")
+bench: .venv/dev.stamp ## measure the speeds that users feel, or all (ALL=1), or some (ONLY="inbox fetch")
 	@$(BENCH) $(if $(and $(ALL),$(if $(ONLY),,all)),tests/bench,$(BENCH_FILES))
 
 markets: .venv/dev.stamp ## score the news of invented markets, with seeds in parallel (SEEDS=0:20)

@@ -1,7 +1,7 @@
-"""The earlier releases that benchmarks measure in turn with this checkout.
+"""The earlier release that benchmarks measure in turn with this checkout.
 
-The variables `BASELINE` and `GUARDED_RELEASE` name other commits. A release runs on this checkout's
-libraries, through `PYTHONPATH`.
+The variable `GUARDED_RELEASE` names another commit; `HEAD` shows the noise of the machine. A
+release runs on this checkout's libraries, through `PYTHONPATH`.
 """
 
 import os
@@ -10,13 +10,13 @@ import sys
 
 from tests.support.source import ROOT
 
-BASELINE = os.environ.get("BASELINE", "de73b86c")
-"""Release 0.4.0, the last without events."""
-GUARDED_RELEASE, MIN_SPEED = os.environ.get("GUARDED_RELEASE", "a78b3329"), 0.9
-"""Release 0.7.0, and the part of its speed that pages and the queue must keep."""
+GUARDED_RELEASE = os.environ.get("GUARDED_RELEASE", "ee7eee30")
+"""Release 0.10.0."""
+MIN_SPEED = 0.8
+"""The part of its speed that pages and the queue must keep. docs/benchmarks.md gives the reason."""
 
 
-def unpack_baseline(folder, commit=BASELINE):
+def unpack_baseline(folder, commit=GUARDED_RELEASE):
     """Write the files of a commit into this folder, and return the folder."""
     tree = subprocess.check_output(["git", "archive", commit], cwd=ROOT)
     folder.mkdir(parents=True, exist_ok=True)

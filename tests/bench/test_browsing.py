@@ -1,6 +1,6 @@
 """Pages per CPU second while 20 signed-in people browse a used site without pauses.
 
-This checkout and release 0.7.0 serve the same pages of the same data in turn, under gunicorn with
+This checkout and an earlier one serve the same pages of the same data in turn, under gunicorn with
 its default processes and threads. The CPU time is that of the site, PostgreSQL and Redis together.
 The first round fills the caches and is not counted; each round opens other pages. A shared machine
 changes its speed within a round, so the releases take several turns in each.

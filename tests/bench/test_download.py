@@ -30,5 +30,6 @@ def test_the_peak_over_two_million_ads_against_three_hundred(address, redis_url,
                 f" ({peaks[1]:.0f} against {peaks[0]:.0f} MiB)"
                 f" for {size / 2**20:,.0f} MiB in {perf_counter() - began:.0f} s"
             )
+            assert peaks[1] / peaks[0] < 1.25
     finally:
         deployment.stop()

@@ -1,6 +1,6 @@
 """What events cost: the time of a check, the rows that its end reads, and disk space.
 
-A worker of this checkout and one of the baseline, which writes no events, do the same checks in
+A worker of this checkout and one of an earlier release do the same checks in
 turn. The times are medians of seven rounds. The space includes indexes and no free space, for a
 domain that starts three ads with a new price every week or every day.
 """
@@ -14,7 +14,7 @@ from sqlalchemy import create_engine, text
 
 from ppcfetch.text.folding import wording_key
 from ppcfetch.tracking.events.past import fill_past
-from tests.bench.baseline import BASELINE, unpack_baseline
+from tests.bench.baseline import GUARDED_RELEASE, unpack_baseline
 from tests.bench.huge import ADS, HUGE
 from tests.contract.pages_rig import ad, lease_of, page, row, walk
 from tests.contract.tracking.events.events_rig import Shop
@@ -47,7 +47,7 @@ SIZE = "SELECT count(*) AS rows, pg_total_relation_size('events') AS bytes FROM 
 
 @pytest.fixture
 def deployments(databases, redis_url, tmp_path):
-    """Return an installation of the release before events, and one of this checkout."""
+    """Return an installation of the earlier release, and one of this checkout."""
     made = []
     for number, source in enumerate((unpack_baseline(tmp_path / "before"), ROOT), 1):
         (folder := tmp_path / str(number)).mkdir()
@@ -76,11 +76,10 @@ def check(deployment, domains):
     return deployment.one(TOOK, before)
 
 
-@pytest.mark.parametrize("latency", [LATENCY_MS, 0])
 @pytest.mark.parametrize("load", LOADS)
-def test_a_check_against_the_release_before_events(deployments, load, latency):
+def test_a_check_against_an_earlier_release(deployments, load):
     (count, size), ratios = LOADS[load], []
-    deployments[1].behave(latency_ms=latency)
+    deployments[1].behave(latency_ms=LATENCY_MS)
     for number in range(ROUNDS):
         domains = [f"ads-{size - number * count - one}.example" for one in range(count)]
         if count > 1:
@@ -90,8 +89,8 @@ def test_a_check_against_the_release_before_events(deployments, load, latency):
         took = {id(one): check(one, domains) for one in deployments[:: (-1) ** number]}
         ratios.append(took[id(deployments[1])] / took[id(deployments[0])])
 
-    print(f"\ncheck, {load} at {latency} ms: {median(ratios):.3f} times {BASELINE}")
-    assert not latency or median(ratios) < LIMIT
+    print(f"\ncheck, {load}: {median(ratios):.3f} times {GUARDED_RELEASE}")
+    assert median(ratios) < LIMIT
 
 
 def end_check(engine, name, *, found_before):
@@ -158,3 +157,4 @@ def test_bytes_per_domain_and_year(database_url, every):
     print(f"\na year with new ads every {every} days: {size['rows']:,} events,")
     print(f"{(size['bytes'] - empty) / 1024:,.0f} KiB with indexes")
     assert size["rows"] > 2 * 365 / every
+    assert size["bytes"] - empty < 1.5 * 2**20 / every

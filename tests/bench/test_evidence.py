@@ -63,3 +63,4 @@ def test_the_peak_for_ten_thousand_ads_against_one_thousand(database_url, redis_
         f"\nevidence: {peaks[1] / peaks[0]:.2f} times the memory ({peaks[1]:.0f} against"
         f" {peaks[0]:.0f} MiB) for {file.stat().st_size / 2**20:,.0f} MiB in {took:.1f} s"
     )
+    assert peaks[1] / peaks[0] < 1.25

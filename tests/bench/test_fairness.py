@@ -103,7 +103,7 @@ def seconds(deployment: Deployment, ids: Sequence[int]) -> float:
 
 
 def report(alone: Sequence[float], loaded: Sequence[float]) -> None:
-    """Print both, and the difference that the goal is about."""
+    """Print both, and fail if the load delays a start by more than the goal allows."""
     (p50, p99), (p50_alone, p99_alone) = figures(loaded), figures(alone)
     print(
         f"\nfairness: an interactive job starts after p50 {p50 * 1000:.0f} ms, p99"
@@ -111,6 +111,7 @@ def report(alone: Sequence[float], loaded: Sequence[float]) -> None:
         f" {p50_alone * 1000:.0f} ms, p99 {p99_alone * 1000:.0f} ms:"
         f" {(p99 - p99_alone) * 1000:+.0f} ms (goal: p99 at most 1,000 ms and +500 ms)"
     )
+    assert p99 <= min(1, p99_alone + 0.5)
 
 
 def figures(times: Sequence[float]) -> tuple[float, float]:

@@ -58,6 +58,7 @@ def test_a_fetch_of_a_hundred_pages(deployment: Deployment, requests_per_second:
     ours, bare = (median(pair[place] for pair in pairs) for place in (0, 1))
     print(f"\n{PAGES} pages, at most {requests_per_second:,} a second: {ours / bare:.3f} times the")
     print(f"bare loop ({ours:.2f} s against {bare:.2f} s)")
+    assert ours / bare < 1.5
 
 
 def fetch(deployment: Deployment, domain: str) -> float:

@@ -8,11 +8,12 @@ from ppcfetch.catalogue.ads import PageToken
 from ppcfetch.catalogue.views import AdSort
 from ppcfetch.days import archive_today, start_of
 from tests.bench.huge import HUGE, add_domain
-from tests.bench.test_pages import times
+from tests.bench.test_pages import open_page, times
 from tests.support.site import open_test_site
 from web.domain_page.cache import PageCache
 
 MEDIUM = "medium.example"
+LIMIT = 3
 
 
 def ago(days):
@@ -22,9 +23,7 @@ def ago(days):
 def uncached(site, address):
     """Open a page of which nothing can be remembered."""
     site.app.extensions["ppcfetch.pages"] = PageCache(site.services.catalogue)
-    for limiter in site.app.extensions["limiter"]:
-        limiter.reset()
-    assert site.visitor().get(address).status_code == 200
+    open_page(site, site.visitor(), address)
 
 
 def test_filtered_pages_over_two_million_ads_against_twenty_thousand(address, valkey_server):
@@ -43,8 +42,11 @@ def test_filtered_pages_over_two_million_ads_against_twenty_thousand(address, va
         "the list of a platform": "/domains/{}/ads?platform=youtube",
         "the API for that month": f"/api/v1/domains/{{}}/ads?{month}",
     }
+    ratios = {}
     with open_test_site(address, valkey_server.url) as site:
         for name, view in views.items():
             looks = (partial(uncached, site, view.format(one)) for one in (MEDIUM, HUGE))
             few, many = map(median, times(*looks))
             print(f"\nfilters, {name}: {many / few:.2f} times ({many:.0f} against {few:.0f} ms)")
+            ratios[name] = many / few
+    assert {name: ratio for name, ratio in ratios.items() if ratio > LIMIT} == {}

@@ -48,3 +48,5 @@ def test_ten_times_the_lines(form, tmp_path):
         f"\n{form}: {MANY:,} lines take {long / short:.1f} times the CPU time of {FEW:,}"
         f" ({long:.1f} s) and {large / small:.1f} times the memory ({large:.0f} MiB)"
     )
+    assert long / short < 1.5 * MANY / FEW
+    assert large / small < 3

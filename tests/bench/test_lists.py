@@ -28,3 +28,4 @@ def test_the_first_page_of_2000_domains_against_200(database_url, redis_url):
         print(
             f"\nlists, {size:,} domains: {took[size]:.0f} ms, {took[size] / took[200]:.2f} of 200"
         )
+    assert took[2_000] / took[200] < 2

@@ -32,6 +32,8 @@ def test_the_peak_over_many_ads_against_the_peak_over_few(deployment: Deployment
         f" ({many:.1f} against {few:.1f} MiB; at most {MAX_MIB} MiB)"
     )
     assert deployment.one("SELECT count(*) FROM ads") == FEW + MANY
+    assert many / few < 1.1
+    assert many <= MAX_MIB
 
 
 def peak_of_fetching(deployment: Deployment, ads: int) -> float:

@@ -7,12 +7,9 @@ from time import perf_counter
 from lxml import html
 
 from ppcfetch.text.folding import wording_key
-from ppcfetch.tracking.watches.due import DAY, read_next_check
-from ppcfetch.tracking.watches.schedule import MAX_PER_ROUND
 from tests.contract.tracking.over_time.conftest import product  # noqa: F401 - a fixture
 from tests.contract.tracking.over_time.year.installation import DEFAULTS, Person
 from tests.contract.tracking.over_time.year.model import Ad
-from tests.contract.tracking.watches.test_due import OUTDATED
 
 OLD, PAGE, LOOKS = 20_000, 500, 40
 LIMIT = 1.5
@@ -82,21 +79,3 @@ def test_old_wordings_cost_nothing(product):  # noqa: F811
         print(f"\nnews, {title}: {many / none:.2f} times ({none:.0f} to {many:.0f} ms)")
         ratios.append(many / none)
     assert max(ratios) < LIMIT
-
-
-def test_what_a_round_of_the_schedule_costs(product):  # noqa: F811
-    for count in (1_000, 10_000):
-        product.begin(DEFAULTS)
-        person = Person(product.site, "ada", operator=False)
-        product.run(OUTDATED, who=str(person.id), count=count, age=90 * DAY)
-        product.run("ANALYZE")
-        spans = {"round": [], "next check": []}
-        for _ in range(9):
-            begun = perf_counter()
-            product.worker.watches.plan(DAY, MAX_PER_ROUND, None, is_paced=True)
-            planned = perf_counter()
-            product.site.services.catalogue.read(read_next_check, person.id, DAY)
-            spans["round"].append(planned - begun)
-            spans["next check"].append(perf_counter() - planned)
-        for name, times in spans.items():
-            print(f"\nschedule, {name} with {count} due watches: {median(times) * 1000:.0f} ms")

@@ -94,3 +94,4 @@ def test_what_each_writing_system_costs(name, tmp_path: Path):
         ratio = seconds / found[LATIN][0]
         print(f"{system:11} {seconds:.2f} s  {ratio:.1f}  {read} of {len(LOOKS)}  {peak} MiB")
     assert found[LATIN][1] == len(LOOKS)
+    assert max(peak for _seconds, _read, peak in found.values()) < 1024

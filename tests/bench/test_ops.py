@@ -35,6 +35,7 @@ def test_the_overview_costs_little_more_with_many_jobs(databases, redis_url, mix
         rounds = [list(map(view, browsers)) for _ in range(VIEWS)]
     few, many = map(median, zip(*rounds, strict=True))
     print(f"\nops, {mix}: {many / few:.2f} times ({few:.0f} to {many:.0f} ms)")
+    assert many / few < 3
 
 
 def view(browser):

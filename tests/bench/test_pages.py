@@ -36,6 +36,7 @@ ROUNDS = 30
 WARM_UP = 6
 LIMIT = 48
 DEPTHS = 50
+MAX_GROWTH, MAX_OVER_BARE, MIN_EXPORT_RATE = 3, 5, 0.4
 
 Look = Callable[[], object]
 
@@ -57,8 +58,10 @@ def test_pages_over_two_million_ads_against_pages_over_three_hundred(
     address: str, site: Site
 ) -> None:
     pairs = zip(looks(address, site, SMALL), looks(address, site, HUGE), strict=True)
+    ratios = {}
     for (name, small), (_, huge) in pairs:
         few, many = times(small, huge)
+        ratios[name] = median(many) / median(few)
 
         print(
             f"\npages, {name}: p95 {p95(many) / p95(few):.2f} times"
@@ -66,22 +69,33 @@ def test_pages_over_two_million_ads_against_pages_over_three_hundred(
             f" median {median(many) / median(few):.2f} times"
             f" ({median(many):.1f} against {median(few):.1f} ms)"
         )
+    assert {name: ratio for name, ratio in ratios.items() if ratio > MAX_GROWTH} == {}
 
 
 def test_a_strangers_view_against_a_page_without_data(site):
-    get = partial(site.visitor().get, headers={"Accept-Encoding": "gzip"})
+    get = partial(open_page, site, site.visitor(), headers={"Accept-Encoding": "gzip"})
     for name, path in {"terms": "/terms", "unknown domain": "/domains/unknown.example"}.items():
         bare, full = times(partial(get, path), partial(get, f"/domains/{HUGE}"))
         print(
             f"\npages, a stranger's view against {name}: {median(full) / median(bare):.2f} times"
             f" ({median(full):.1f} against {median(bare):.1f} ms)"
         )
+        assert median(full) / median(bare) < MAX_OVER_BARE
+
+
+def open_page(site, browser, path, **options):
+    """Request a page. A refusal would be quick, and so must not count."""
+    for limiter in site.app.extensions["limiter"]:
+        limiter.reset()
+    response = browser.get(path, **options)
+    assert response.status_code == 200, path
+    return response
 
 
 def after_a_change(site, browser, domain):
     """Open a page of which nothing can be remembered."""
     site.app.extensions["ppcfetch.pages"] = PageCache(site.services.catalogue)
-    return browser.get(f"/domains/{domain}")
+    return open_page(site, browser, f"/domains/{domain}")
 
 
 def looks(address: str, site: Site, domain: str) -> Iterator[tuple[str, Look]]:
@@ -95,8 +109,8 @@ def looks(address: str, site: Site, domain: str) -> Iterator[tuple[str, Look]]:
         "every card, as sent": "?all=ads",
     }
     for kind, arguments in pages.items():
-        yield kind, partial(browser.get, f"/domains/{domain}{arguments}")
-    yield "signed in, as sent", partial(site.signed_in().get, f"/domains/{domain}")
+        yield kind, partial(open_page, site, browser, f"/domains/{domain}{arguments}")
+    yield "signed in, as sent", partial(open_page, site, site.signed_in(), f"/domains/{domain}")
     yield "after a change, as sent", partial(after_a_change, site, browser, domain)
     queries = {
         "the domain page": DomainQuery(name),
@@ -191,3 +205,4 @@ def test_an_export_of_two_million_ads_against_copy(address: str) -> None:
         f"\npages, export: {copied / exported:.2f} of the rate of COPY, first part after"
         f" {first * 1000:.0f} ms, {largest / 2**20:.1f} MiB held at most"
     )
+    assert copied / exported > MIN_EXPORT_RATE

@@ -23,6 +23,8 @@ JOBS = 2_000
 ROUNDS, ROUNDS_IN_TURN = 3, 15
 MESSAGES = 150
 MIN_RATIO = 0.25
+MAX_START = 4
+"""In multiples of a bare delivery and one committed row."""
 
 
 @pytest.fixture(scope="module")
@@ -108,7 +110,7 @@ def test_start_on_an_idle_queue_against_a_bare_loop(queues: Queues) -> None:
             f"\nstart, {name}: {mine / bare:.2f} times the bare loop ({mine:.2f}, {bare:.2f} ms),"
             f" {mine / (bare + row):.2f} times it with one row kept ({row:.2f} ms more)"
         )
-    assert len(ours) == MESSAGES
+    assert median(ours) / (median(raw) + median(kept)) < MAX_START
 
 
 def _latency(queues: Queues, worker: Empty, job_id: int) -> float:

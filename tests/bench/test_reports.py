@@ -11,7 +11,7 @@ from ppcfetch.tracking.events.activity import record_activity
 from ppcfetch.tracking.lists.summary import store_summaries
 from ppcfetch.tracking.phrases.postgres.offer_store import store_offers
 from tests.bench.huge import HUGE, SMALL, load
-from tests.bench.test_pages import times
+from tests.bench.test_pages import open_page, times
 from tests.support.routes import store_list
 from tests.support.site import ADA, open_test_site
 from tests.support.wordings import judge_now
@@ -123,11 +123,7 @@ def agency(url, redis_url, days):
 
 
 def look(site, browser, path):
-    for limiter in site.app.extensions["limiter"]:
-        limiter.reset()
-    response = browser.get(path)
-    assert response.status_code == 200
-    return response.text
+    return open_page(site, browser, path).text
 
 
 @pytest.fixture(scope="module")

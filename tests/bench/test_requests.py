@@ -101,6 +101,7 @@ def report(name, worker, pages, seen):
     print(f"  previews requested again: {twice} that were delivered, {len(again) - twice} missing")
     for request in again[:3]:
         print(f"    such as {request.url}", flush=True)
+    assert sent.total() / fewest.total() < 1.3
 
 
 def lane_of(request):

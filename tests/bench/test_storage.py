@@ -21,7 +21,7 @@ def test_bytes_per_listed_ad(database_url):
     loaded = load(database_url, LISTED)
 
     print(f"\n{LISTED:,} listed ads; loading wrote {loaded.wal / LISTED:,.0f} bytes of WAL per ad")
-    rows = print_sizes(database_url, (*TABLES, "advertisers"), LISTED + FEW)
+    rows = print_sizes(database_url, (*TABLES, "advertisers"), LISTED + FEW, limit=1_400)
     assert rows["ads"] == LISTED + FEW
 
 
@@ -42,13 +42,13 @@ def test_bytes_per_ad_whose_preview_was_read(database_url, redis_url, tmp_path):
         deployment.stop()
 
     print(f"\n{ads:,} ads whose previews were read")
-    rows = print_sizes(database_url, ("ad_content", "pictures"), ads)
+    rows = print_sizes(database_url, ("ad_content", "pictures"), ads, limit=10_000)
     assert rows["pictures"] > 0
 
 
-def print_sizes(url, tables, ads):
-    """Print the bytes per ad of each table and of its indexes; return the numbers of rows."""
-    rows = {}
+def print_sizes(url, tables, ads, limit):
+    """Print the bytes per ad of each table, check their sum, and return the numbers of rows."""
+    rows, total = {}, 0
     print(f"{'bytes per ad':<20}{'table':>8}{'indexes':>9}{'rows':>10}")
     with psycopg.connect(libpq(url)) as connection:
         for table in tables:
@@ -59,4 +59,6 @@ def print_sizes(url, tables, ads):
                 {"name": table},
             ).fetchone()
             print(f"{table:<20}{data / ads:>8,.0f}{indexes / ads:>9,.0f}{rows[table]:>10,}")
+            total += data + indexes
+    assert total / ads < limit
     return rows
