@@ -1638,6 +1638,8 @@ CREATE TABLE facts (
     value text NOT NULL
 );
 
+COMMENT ON TABLE facts IS 'single values of the installation; with the row "only country", only ads that were shown in that country are stored';
+
 CREATE TABLE failed_chores (
     chore text NOT NULL,
     error text NOT NULL,
