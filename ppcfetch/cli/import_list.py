@@ -79,7 +79,11 @@ def import_list(
         whole = () if name is None else _whole(entries)
         target = _target(services, name, email, whole, role=role, dry_run=dry_run)
         wish = BulkRequest(
-            FetchReason.IMPORT, settings.stale_after, target.requester, settings.reach
+            FetchReason.IMPORT,
+            settings.stale_after,
+            target.requester,
+            settings.reach,
+            rivals=_rivals_among(whole),
         )
         is_billed = services.catalogue.read(read_quota) is not None
         if is_billed:
@@ -161,8 +165,7 @@ def _target(
         raise PpcFetchError(f"{email} has no account; `ppcfetch user add` creates one")
     owner = account.user.id
     domains = [*dict.fromkeys(entry.domain for entry in entries if entry.domain)]
-    rivals = {entry.domain for entry in entries if entry.is_rival}
-    rivals -= {entry.domain for entry in entries if entry.is_rival is False}
+    rivals = _rivals_among(entries)
     list_id = services.lists.named(owner, name)
     services.lists.require_room(list_id, owner, domains)
     if dry_run or not domains:
@@ -175,6 +178,11 @@ def _target(
             services.lists.set_role(kept, owner, batch, Role(role))
 
     return Target(requester_of(owner), keep)
+
+
+def _rivals_among(entries: Sequence[Entry]) -> frozenset[DomainName]:
+    clients = {entry.domain for entry in entries if entry.is_rival is False}
+    return frozenset(entry.domain for entry in entries if entry.domain and entry.is_rival) - clients
 
 
 def _whole(entries: DomainList) -> Sequence[Entry]:

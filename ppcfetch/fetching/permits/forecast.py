@@ -235,7 +235,7 @@ class _Play:
         self._given, one.left, one.pages = self._given + 1, one.left - 1, one.pages + 1
         if not one.left:
             del self.work[claim.job]
-        elif _is_urgent(claim):
+        elif _is_urgent(claim) or claim.first_check_pages is not None:
             one.claims = claims_of(self._line.jobs[claim.job], self._plan, one.pages)
         return claim, urgency
 
@@ -265,6 +265,8 @@ def _background(job: int, work: Mapping[int, _Work], turns: Turns, plan: Plan) -
     own, [mine] = work[job], work[job].claims
     rounds = ceil((own.pages % plan.bulk_pages + own.left) / plan.bulk_pages)
     needed = own.left
+    giving_way = [other.claims[0] for other in work.values() if other.pages + other.left > 1]
+    passed = [claim.turn for claim in giving_way if own.left == 1 and mine.may_pass(claim)]
     requesters: Counter[str] = Counter()
     people: Counter[str] = Counter()
     for one in work.values():
@@ -274,6 +276,10 @@ def _background(job: int, work: Mapping[int, _Work], turns: Turns, plan: Plan) -
         if claim.requester == mine.requester:
             is_behind = (claim.turn, claim.job) > (mine.turn, mine.job)
             share = (rounds - is_behind) * plan.bulk_pages * one.jobs - one.pages % plan.bulk_pages
+            if passed and claim.turn >= min(passed):
+                share = min(share, int(claim.first_check_pages == 0))
+            elif mine in giving_way and claim.may_pass(mine):
+                share = max(share, 1)
             needed += min(one.left, max(share, 0))
         elif claim.person == mine.person:
             requesters[claim.requester] += one.left

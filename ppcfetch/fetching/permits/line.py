@@ -65,7 +65,10 @@ SELECT id, kind, subject, pool, requester, turn, pages, state, admitted, needs_p
     ARRAY(
         SELECT user_id FROM followers
         WHERE fetch_id = (SELECT id FROM fetches WHERE job_id = jobs.id)
-    ) AS followers
+    ) AS followers,
+    CASE WHEN kind = 'walk' AND pages <= 1 THEN (
+        SELECT coalesce(checked_at, partly_read_at) IS NULL FROM domains WHERE domain = jobs.subject
+    ) END AS begins_first_check
 FROM jobs WHERE id = ANY(ARRAY(SELECT id FROM chosen)) AND state IN ('queued', 'running')
 """)
 
@@ -147,13 +150,22 @@ def read_line(connection: Connection, plan: Plan, also: Collection[int] = ()) ->
 def claims_of(job: Row[Any], plan: Plan, pages: int | None = None) -> Sequence[Claim]:
     """Return the claims of a job, now or once it has this many pages."""
     pages = job.pages if pages is None else pages
-    owner = {person_of(job.requester): job.requester}
     waiting = {str(user): f"user:{user}" for user in job.followers}
     if job.pool == Pool.INTERACTIVE:
-        waiting |= owner
+        waiting[person_of(job.requester)] = job.requester
     urgency = Urgency.LOOK_UP if pages else Urgency.FIRST
     if not waiting or pages >= plan.interactive_pages:
-        waiting, urgency = owner, Urgency.BACKGROUND
+        so_far = pages if job.begins_first_check and pages <= 1 else None
+        return [
+            Claim(
+                job.id,
+                person_of(job.requester),
+                job.requester,
+                Urgency.BACKGROUND,
+                job.turn,
+                so_far,
+            )
+        ]
     return [Claim(job.id, person, name, urgency, job.turn) for person, name in waiting.items()]
 
 

@@ -4,6 +4,10 @@ Within a class, people take turns, and all commands together count as one person
 turn, their requesters alternate. The jobs of one requester go in order, each for up to a minute's
 worth of requests. A check that several people want comes in the earliest of their turns.
 
+The archive may block after a dozen requests, and most domains need only one. So before its second
+page, a domain's first check in the background lets the next few first checks of its requester read
+their first pages.
+
 Background work gets every tenth request, or a busy site would starve it. Either kind alone can use
 the whole rate, but background work leaves most of the burst, so that a look-up starts at once.
 """
@@ -24,6 +28,8 @@ FIRSTS_A_MINUTE = 3
 """A person's further first requests take turns with everybody's look-ups."""
 MINUTE = 60.0
 
+_GIVES_WAY_TO = 7
+"""How many places behind a first check another may be, and still pass it."""
 _OF_PERSON = re.compile(r"(?!import:)\w+:([0-9]{1,18})")
 _NEVER = 0.0
 _TICK = 1e-6
@@ -56,6 +62,17 @@ class Claim:
     urgency: Urgency
     turn: int = 0
     """Its place among the jobs of the same requester."""
+    first_check_pages: int | None = None
+    """For a domain's first check in the background, the pages so far; None from its second on."""
+
+    def may_pass(self, ahead: "Claim") -> bool:
+        """Return whether this is a first page that comes before the second page of `ahead`."""
+        return (
+            self.first_check_pages == 0
+            and ahead.first_check_pages is not None
+            and self.requester == ahead.requester
+            and 0 < self.turn - ahead.turn <= _GIVES_WAY_TO
+        )
 
 
 @dataclass(slots=True)
@@ -71,7 +88,11 @@ class Turns:
 
     def next(self, claims: Collection[Claim], now: float) -> Claim:
         """Return the claim that gets the next permit."""
-        return min(claims, key=lambda claim: self.rank(claim, now))
+        best = min(claims, key=lambda claim: self.rank(claim, now))
+        if best.first_check_pages != 1:
+            return best
+        passing = (claim for claim in claims if claim.may_pass(best))
+        return min(passing, key=lambda claim: (claim.turn, claim.job), default=best)
 
     def rank(self, claim: Claim, now: float) -> tuple[float, ...]:
         """Return what claims are sorted by: the class, then who has waited longest."""

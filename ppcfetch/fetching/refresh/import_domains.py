@@ -74,7 +74,8 @@ def request_domains(
     publisher: Publisher,
 ) -> Report:
     """Request those of the domains that are neither fresh nor being fetched."""
-    entries = (Entry(number, domain) for number, domain in enumerate(domains, 1))
+    clients_first = sorted(domains, key=lambda domain: domain in wish.rivals)
+    entries = (Entry(number, domain) for number, domain in enumerate(clients_first, 1))
     return import_domains(
         entries, wish, imports=imports, publisher=publisher, told=lambda _report: None
     )

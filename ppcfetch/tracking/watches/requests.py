@@ -18,7 +18,7 @@ from ppcfetch.fetching.refresh.request import AlreadyFresh, Fetches, Request, re
 from ppcfetch.queue.ports import Publisher
 from ppcfetch.tracking.lists.cancelling import requester_of
 from ppcfetch.tracking.lists.lists import PostgresLists
-from ppcfetch.tracking.lists.roles import Role
+from ppcfetch.tracking.lists.roles import Role, read_roles
 from ppcfetch.tracking.lists.rows import Standing, read_list_rows
 from ppcfetch.tracking.watches.cost import read_cost
 from ppcfetch.tracking.watches.watches import PostgresWatches
@@ -98,7 +98,7 @@ class Requests:
     ) -> tuple[int, str]:
         """Create a list and check its outdated domains; return its ID and the refusal, if any."""
         created = self.lists.create(user_id, name, domains, rivals)
-        return created, self.check_in_bulk(dict.fromkeys([*domains, *rivals]), user_id)
+        return created, self._check_added(created, user_id, [*domains, *rivals])
 
     def add_to_list(
         self,
@@ -109,11 +109,7 @@ class Requests:
     ) -> tuple[int, str]:
         """Add domains and check the outdated ones; return how many are new, and the refusal."""
         added = self.lists.add(list_id, user_id, domains, rivals)
-        try:
-            self._request_for_list(list_id, user_id, dict.fromkeys([*domains, *rivals]))
-        except BudgetUsed as used:
-            return added, str(used)
-        return added, ""
+        return added, self._check_added(list_id, user_id, [*domains, *rivals])
 
     def check_list(self, list_id: int, user_id: int, *, failed: bool = False) -> None:
         """Check a list's outdated domains, or those whose check has failed. Raises: BudgetUsed."""
@@ -143,6 +139,13 @@ class Requests:
             is_unattended=self.is_unattended,
         )
 
+    def _check_added(self, list_id: int, user_id: int, domains: Iterable[DomainName]) -> str:
+        try:
+            self._request_for_list(list_id, user_id, dict.fromkeys(domains))
+        except BudgetUsed as used:
+            return str(used)
+        return ""
+
     def _request_for_list(
         self,
         list_id: int,
@@ -154,8 +157,9 @@ class Requests:
         owner = self.lists.get(list_id, user_id).user_id
         asked = list(domains)
         wish = self._agreed(asked, self.wish(owner, window), user_id)
+        rivals = frozenset(self.catalogue.read(read_roles, list_id).rivals)
         try:
-            self._request(asked, wish)
+            self._request(asked, replace(wish, rivals=rivals))
         except BudgetUsed:
             if owner == user_id:
                 raise

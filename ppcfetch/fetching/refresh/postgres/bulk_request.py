@@ -108,14 +108,20 @@ UPDATE jobs SET requester = :requester, turn = moved.turn FROM moved WHERE jobs.
 """)
 
 # If someone else requests the same domain at this moment, no fetch is added for it.
+# Jobs take their turns in the order of their IDs, but rows are locked in the order of domains.
 _ADD_FETCHES = text("""
+WITH numbered AS MATERIALIZED (
+    SELECT *, nextval('jobs_id_seq') AS job_id
+    FROM unnest(CAST(:domains AS text[]), CAST(:kinds AS text[]), CAST(:ends AS timestamptz[]))
+        AS wanted (domain, kind, until)
+    ORDER BY domain = ANY(CAST(:rivals AS text[])), domain
+)
 INSERT INTO fetches (
     domain, reason, asked_by, asked_at, kind, until, job_id, is_paced, postpones_full
 )
 SELECT domain, :reason, CAST(:user AS bigint), clock_timestamp(), kind, until,
-    nextval('jobs_id_seq'), :is_paced, :postpones_full
-FROM unnest(CAST(:domains AS text[]), CAST(:kinds AS text[]), CAST(:ends AS timestamptz[]))
-    AS wanted (domain, kind, until)
+    job_id, :is_paced, :postpones_full
+FROM numbered
 ORDER BY domain
 ON CONFLICT (domain) WHERE state = 'active' DO NOTHING
 RETURNING id, job_id, domain, until
@@ -152,6 +158,8 @@ class BulkRequest:
     """The searches that the schedule allows each check out of a watcher's share."""
     newest_page_only: frozenset[DomainName] = frozenset()
     """The domains whose checks stop after their first page."""
+    rivals: frozenset[DomainName] = frozenset()
+    """The rivals of a list, which are queued after its clients."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -249,6 +257,7 @@ def _make(connection: Connection, domains: Sequence[str], wish: BulkRequest) -> 
     prices = {domain: price_of(size, wish.reach) for domain, size in sizes.items()}
     values = {
         "domains": list(prices),
+        "rivals": [domain for domain in prices if DomainName(domain) in wish.rivals],
         "kinds": [str(price.kind) for price in prices.values()],
         "ends": [price.until for price in prices.values()],
         "reason": str(wish.reason),

@@ -293,6 +293,8 @@ class PacedSite(Scheduler):
             requests.check_outdated(domains, person)
         elif how == "list":
             requests.check_in_bulk(domains, person)
+        elif how == "rivals and client":
+            requests.create_list("Shops", domains, person, rivals=domains[:-1])
         elif how == "watch":
             requests.watch(domains, person)
         elif how == "schedule":

@@ -12,6 +12,7 @@ from tests.contract.fetching.permits.mix import BUSY, HUGE, THREE_LOOK_UPS, Ask,
 from tests.simulation.process import ActorMailbox
 
 IN_LINE = "SELECT FROM jobs WHERE needs_permit AND NOT admitted"
+CHECKED_LONG_AGO = "INSERT INTO domains (domain, checked_at) VALUES (:domain, '2025-01-01')"
 
 
 def many(at, person, how, count):
@@ -119,7 +120,55 @@ def test_a_long_look_up_becomes_background_work_after_its_pages_and_not_its_seco
 def test_a_huge_domain_lets_the_rest_of_its_list_go_first_after_a_minute(open_site):
     huge, small = Ask(0, 2, "list", "a.example", HUGE), Ask(0, 2, "list", "b.example", 40)
 
-    assert until_served(open_site(Mix([huge, small])), [small]) == [huge] * 12 + [small]
+    site = open_site(Mix([huge, small]))
+    site.postgres.run(CHECKED_LONG_AGO, domain=small.name)
+
+    assert until_served(site, [small]) == [huge] * 12 + [small]
+
+
+def shops(how, *sizes):
+    return [Ask(0, 2, how, f"shop-{place:02}.example", ads) for place, ads in enumerate(sizes)]
+
+
+def first_requests(site, count):
+    """Return for each of the first requests which of the shops it was for."""
+    site.run(lambda: len(site.sent) >= count, limit=3600)
+    return [site.mix.asks.index(sent.ask) for sent in site.sent[:count]]
+
+
+def test_twelve_answers_complete_the_client_first_and_then_every_shop_of_one_page(open_site):
+    site = open_site(Mix(shops("rivals and client", 40, 850, 60, 250, 12, 90, 30, 20))).start()
+
+    assert first_requests(site, 12) == [7, 0, 1, 2, 3, 4, 5, 6, 1, 1, 1, 1]
+
+
+@pytest.mark.proof
+def test_a_first_check_gives_way_only_to_a_few_and_all_are_told_their_time(open_site):
+    site = open_site(Mix(shops("list", 350, *[40] * 10))).start()
+    site.run(lambda: False, limit=2)
+    told = site.forecasts()
+
+    assert first_requests(site, 15) == [*range(8), 0, 0, 0, 0, 8, 9, 10]
+    assert [told[site.mix.asks[shop]].requests for shop in (0, 1, 7)] == [11, 1, 7]
+
+
+@pytest.mark.proof
+def test_a_first_check_does_not_wait_for_a_job_that_is_not_ready(open_site):
+    site = open_site(Mix(shops("list", 350, 40, 40))).start()
+    site.run(lambda: False, limit=2)
+    site.postgres.run(
+        "UPDATE jobs SET due_at = now() + interval '1 day' WHERE subject = 'shop-01.example'"
+    )
+
+    assert first_requests(site, 4) == [0, 2, 0, 0]
+
+
+@pytest.mark.proof
+def test_a_later_check_does_not_give_way_to_a_first_one(open_site):
+    site = open_site(Mix(shops("list", 350, 40)))
+    site.postgres.run(CHECKED_LONG_AGO, domain="shop-00.example")
+
+    assert first_requests(site.start(), 3) == [0, 0, 0]
 
 
 @pytest.mark.proof
