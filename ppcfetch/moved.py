@@ -374,6 +374,7 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
         "ppcfetch.retired.domain_page", "MOST_NAMED", "KINDS", "history_of"
     ),
     "web.domain_page.payers": _now_in("ppcfetch.retired.domain_page", "has_lone_owner"),
+    "web.domain_page.selection": _now_in("ppcfetch.retired.domain_page", "COUNTRY_LENGTH"),
     "web.domain_page.story": "ppcfetch.retired.story",
     "ppcfetch.tracking.news.reading.timeline": _now_in(
         "ppcfetch.retired.story", "Recent", "read_recent"

@@ -18,6 +18,7 @@ from web.domain_page.selection import Order
 from web.domain_page.wordings import _ranking
 from web.http.visitor import services
 
+COUNTRY_LENGTH = 2
 MOST_NAMED = 2
 """Events that `history_of` names for a check."""
 

@@ -11,7 +11,8 @@ from urllib.parse import parse_qsl, urlencode, urlsplit, urlunsplit
 from flask import url_for
 
 from ppcfetch.archive.ad import AdFormat
-from ppcfetch.archive.placements import parse_countries, parse_platform
+from ppcfetch.archive.placements import parse_platform
+from ppcfetch.archive.regions import parse_country
 from ppcfetch.catalogue.figures import Shown
 from ppcfetch.catalogue.period import Period
 from ppcfetch.catalogue.views import DomainQuery
@@ -21,7 +22,6 @@ from ppcfetch.words import _
 
 MAX_ID_LENGTH = 64
 MAX_PLACE_LENGTH = 100
-COUNTRY_LENGTH = 2
 _MAX_PAGE_LENGTH = 6
 EARLIEST = date(2018, 1, 1)
 """The archive began later."""
@@ -61,7 +61,7 @@ class Selection:
     whole: Section | None = None
     """The part of which everything is shown."""
     problem: str = ""
-    """Why the period or the platform in the address was not applied."""
+    """Why the period, platform or country in the address was not applied."""
     is_bare: bool = False
     """Whether the address chooses nothing, so that the page decides with which ads to start."""
     payer_page: int = 1
@@ -142,23 +142,24 @@ def _after_path(anchor: str | None, **arguments: object) -> str:
 
 
 _QUERY = frozenset(field.name for field in fields(DomainQuery))
-_REFUSABLE = frozenset({"from", "to", "platform"})
-_ARGUMENTS = _REFUSABLE | {"shown", "format", "advertiser", "country", "place", "on", "sort", "all"}
+_REFUSABLE = (("from", "to"), ("platform",), ("country",))
+"""The arguments of each filter whose invalid value is an error."""
+_ARGUMENTS = {"shown", "format", "advertiser", "place", "on", "sort", "all"}.union(*_REFUSABLE)
 
 
 def selection_from(domain: DomainName, arguments: Mapping[str, str], today: date) -> Selection:
     """Read the query string. Other invalid values are ignored.
 
-    Raises: InvalidFilter for a period or a platform, since all ads would pass for the answer.
+    Raises: InvalidFilter for a period, platform or country, since other ads would pass for them.
     """
     period = Period.parse(arguments.get("from"), arguments.get("to"))
-    platform = arguments.get("platform")
+    platform, country = arguments.get("platform"), arguments.get("country", "").strip()
     query = DomainQuery(
         domain=domain,
         shown=one_of(Shown, arguments.get("shown")) or _usual(period),
         format=one_of(AdFormat, arguments.get("format")),
         advertiser_id=arguments.get("advertiser", "")[:MAX_ID_LENGTH] or None,
-        country=_country(arguments.get("country", "")),
+        country=parse_country(country) if country else None,
         place=arguments.get("place", "")[:MAX_PLACE_LENGTH] or None,
         on=_past_day(arguments.get("on", ""), today),
         period=period,
@@ -185,24 +186,25 @@ def selection_of_page(domain: DomainName, arguments: Mapping[str, str], today: d
 def selection_or_problem(
     domain: DomainName, arguments: Mapping[str, str], today: date
 ) -> Selection:
-    """Read the query string for a page that can say why it leaves out period and platform."""
+    """Read the query string for a page that can say why it leaves out an invalid filter."""
     try:
         return selection_of_page(domain, arguments, today)
-    except InvalidFilter as invalid:
-        rest = {name: one for name, one in arguments.items() if name not in _REFUSABLE}
-        return replace(selection_from(domain, rest, today), problem=str(invalid))
+    except InvalidFilter:
+        rest, problems = dict(arguments.items()), []
+    for names in _REFUSABLE:
+        given = {name: rest.pop(name) for name in names if name in rest}
+        try:
+            selection_from(domain, given, today)
+        except InvalidFilter as invalid:
+            problems.append(str(invalid))
+        else:
+            rest |= given
+    return replace(selection_from(domain, rest, today), problem=" ".join(problems))
 
 
 def period_and_platform(query: DomainQuery) -> dict[str, Any]:
     """Return these two filters as arguments of an address."""
     return {"from": query.period.first, "to": query.period.last, "platform": query.platform}
-
-
-def _country(typed: str) -> str | None:
-    try:
-        return next(iter(parse_countries(typed)), None)
-    except InvalidFilter:
-        return typed[:COUNTRY_LENGTH]
 
 
 def _usual(period: Period) -> Shown:

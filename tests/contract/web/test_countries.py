@@ -33,3 +33,17 @@ def test_a_country_offers_its_look_up_and_then_gives_the_answer(site, there, hea
     assert f"{heading}</h2>" in after
     assert "Look up Germany" not in after
     assert ("Germany (3)" in ada.get(f"{ADDRESS}?shown=active").text) is bool(there)
+
+
+def test_a_country_in_an_address_is_understood_or_refused_by_name(site):
+    site.store(a_fetch(), ads=[an_ad(0)], count=1)
+    site.say(an_ad(0), countries=["GB"])
+    browser = site.visitor()
+
+    assert "United Arab Emirates: not looked up" in browser.get(f"{ADDRESS}?country=UAE").text
+    assert an_ad(0).creative_id in browser.get(f"{ADDRESS}/ads.csv?country=UK").text
+    for path in ("/ads.csv", "/ads", ""):
+        refused = browser.get(f"{ADDRESS}{path}?country=Turky&platform=search")
+        assert refused.status_code == 400
+        assert "Turky&#39; is not a country" in refused.text
+    assert 'name="platform" value="search"' in refused.text
