@@ -114,6 +114,8 @@ _OPAQUE = _link(
 )
 """Redirects whose target only their own server knows."""
 _ADVERTISER = _link(f"{_ARCHIVE}advertiser/")
+_ARCHIVE_SEARCH = _link(rf"{_ARCHIVE}[^?#]*\?.")
+_HOST_BEFORE_QUERY = re.compile(r"\A(?:https?://)?[\w.:-]+(?=\?)", re.IGNORECASE)
 _CARRIED = re.compile(
     r"(?:(?P<name>[\w.-]{1,40})=|[/?#*_])(?P<address>https?://[^/?#&;*\s]+)"
     r"|[?&](?:url|u|to|dest|destination|target|redirect)=(?://)?(?P<host>[\w-]+\.[^/?#&;\s]+)",
@@ -128,7 +130,7 @@ def unwrapped(link: str) -> str:
 
     Raises: InvalidDomain if the link stands for something that it does not name.
     """
-    if "/" not in link and not link.endswith(".translate.goog"):
+    if "/" not in link and "?" not in link and not link.endswith(".translate.goog"):
         return link
     link = innermost(link)
     if _ADVERTISER.match(link):
@@ -138,7 +140,9 @@ def unwrapped(link: str) -> str:
                 " use the domain that the ads lead to."
             )
         )
-    if _OPAQUE.match(link):
+    if _ARCHIVE_SEARCH.match(_with_path(link)):
+        raise InvalidDomain(_("That link to Google’s archive names no domain."))
+    if _OPAQUE.match(_with_path(link)):
         raise _hidden()
     return link
 
@@ -146,8 +150,9 @@ def unwrapped(link: str) -> str:
 def innermost(link: str) -> str:
     """Return a link without its wrappers. Raises: InvalidDomain if one is damaged."""
     for _depth in range(MAX_DEPTH):
+        whole = _with_path(link)
         for pattern, decode in _WRAPPERS:
-            if inside := pattern.match(link):
+            if inside := pattern.match(whole):
                 link = decode(inside[1])
                 break
         else:
@@ -162,6 +167,11 @@ def carried(link: str) -> Iterator[str]:
     for found in _CARRIED.finditer(unquote(unquote(innermost(link)))):
         if not _ORIGIN.fullmatch(found["name"] or ""):
             yield found["address"] or found["host"]
+
+
+def _with_path(link: str) -> str:
+    """Return a link with the slash that may be left out between its host and its query."""
+    return _HOST_BEFORE_QUERY.sub(r"\g<0>/", link) if "?" in link else link
 
 
 def _hidden() -> InvalidDomain:

@@ -14,6 +14,7 @@ from ppcfetch.catalogue.search.names import AdvertiserHit, DomainHit, find_parts
 from ppcfetch.catalogue.search.query import IN_TEXT, ArchiveReference, SearchWords
 from ppcfetch.catalogue.search.results import (
     Results,
+    is_advertiser_name,
     meant_instead,
     resolve,
     suggest,
@@ -64,14 +65,29 @@ def search() -> str | Answer:
         return _of_archive(reference, plain(typed, MAX_TYPED))
     domain, why = None, ""
     try:
-        domain = parse_target(typed)
+        domain = _parse_typed(typed)
     except InvalidDomain as invalid:
         is_word = typed.strip().isalpha() and len(typed) <= MAX_TYPED
         why = "" if is_word else _why_no_domain(typed, invalid)
-    if domain and catalogue.read(meant_instead, domain) is None:
+    if domain and not (
+        catalogue.read(meant_instead, domain)
+        or catalogue.read(is_advertiser_name, plain(typed, MAX_TYPED), domain)
+    ):
         return redirect(url_for("domains.show", domain=domain.name), HTTPStatus.SEE_OTHER)
     results = _look_up(typed)
     return _page(results, check=domain or _company(results), why=why)
+
+
+def _parse_typed(typed: str) -> DomainName:
+    """Return the target of a search. Only a link may have an ending that we do not know.
+
+    Raises: InvalidDomain, also for a name with a dot such as Dr.Fern.
+    """
+    target = parse_target(typed)
+    if target.advertiser_id or target.has_real_ending or "//" in typed:
+        return target
+    ending = target.unicode.rpartition(".")[2]
+    raise InvalidDomain(_("“.{}” is not a known ending of domains.").format(ending))
 
 
 def _why_no_domain(typed: str, invalid: InvalidDomain) -> str:
@@ -107,7 +123,7 @@ def suggestions() -> Response:
 def _open_domain(typed: str) -> str | Answer:
     """Open the domain that a stranger has typed, who may not search what others looked up."""
     try:
-        domain = parse_target(typed)
+        domain = _parse_typed(typed)
     except InvalidDomain as invalid:
         results = Results(SearchWords.parse(plain(typed, MAX_TYPED)))
         return _page(results, check=None, why=_why_no_domain(typed, invalid))

@@ -5,6 +5,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import pairwise
 from typing import NamedTuple
+from urllib.parse import unquote
 
 from ppcfetch.catalogue.search.signs import is_signed_in, join_signs, signs_in
 from ppcfetch.text.comparing.index import certain, possible, words_of_term
@@ -32,7 +33,9 @@ _OPERATOR = re.compile(
 _QUOTES = str.maketrans(dict.fromkeys("“”„«»", '"'))
 _ADVERTISER = re.compile(r"\bAR[0-9]{8,30}\b", re.IGNORECASE)
 _CREATIVE = re.compile(r"\bCR[0-9]{8,30}\b", re.IGNORECASE)
-_ARCHIVE_DOMAIN = re.compile(r"adstransparency\.google\.com/.*[?&]domain=([^&#\s]+)", re.IGNORECASE)
+_ARCHIVE_DOMAIN = re.compile(
+    r"adstransparency\.google\.com(?=[/?]).*[?&](?:amp;)?domain=([^&#\s]+)", re.IGNORECASE
+)
 
 Phrase = tuple[str, ...]
 
@@ -230,7 +233,7 @@ class ArchiveReference:
         domain = _ARCHIVE_DOMAIN.search(typed)
         if not (advertiser or creative or domain):
             return None
-        return cls(advertiser, creative, domain and domain[1])
+        return cls(advertiser, creative, domain and unquote(domain[1]))
 
 
 def _not_understood(typed: str, phrase: Phrase) -> str:

@@ -30,6 +30,7 @@ SUGGESTED_DOMAINS, SUGGESTED_ADVERTISERS, SUGGESTED_ADS = 4, 2, 2
 FEW_MATCHES = 100
 """Ads that are looked at for a suggestion."""
 
+_NAMES_COMPARED = 10
 _HOLDS = {
     "domain": "SELECT EXISTS (SELECT FROM domains WHERE domain = :domain)",
     "advertiser": "SELECT EXISTS (SELECT FROM advertisers WHERE advertiser_id = :advertiser)",
@@ -128,6 +129,15 @@ def meant_instead(connection: Connection, domain: DomainName) -> DomainHit | Non
     if connection.scalar(text(_HOLDS["domain"]), {"domain": domain.name}):
         return None
     return next(iter(similar_domains(connection, domain.unicode, 1)), None)
+
+
+def is_advertiser_name(connection: Connection, typed: str, domain: DomainName) -> bool:
+    """Return whether a domain that nobody has looked up is part of a name, such as Dr.Pizza."""
+    if connection.scalar(text(_HOLDS["domain"]), {"domain": domain.name}):
+        return False
+    name = typed.strip().casefold()
+    hits = find_advertisers(connection, name, _NAMES_COMPARED)
+    return any(name in (hit.name or "").casefold().replace(",", " ").split() for hit in hits)
 
 
 def resolve(connection: Connection, reference: ArchiveReference) -> ArchiveReference | None:

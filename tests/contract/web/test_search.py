@@ -20,6 +20,8 @@ def browser(shared_site):
     ads = [an_ad(0), an_ad(1), an_ad(2, **SUMMIT), an_ad(3, **SUMMIT)]
     site.store(a_fetch(), ads=[*ads[:3], an_ad(4)], count=4)
     site.store(a_fetch(id=42, domain=RIVAL), ads=ads[3:], count=1)
+    named = an_ad(5, advertiser_id="AR08888888888", advertiser_name="Dr.Fern & Mr.Pizza GmbH")
+    site.store(a_fetch(id=43, domain=DomainName("named.example")), ads=[named], count=1)
     for ad, domain, headline, countries in zip(
         ads,
         [DOMAIN, DOMAIN, DOMAIN, RIVAL],
@@ -98,7 +100,7 @@ def test_nothing_is_dropped_silently(browser, typed, note):
 def test_results_say_what_they_rest_on(browser):
     page = search(browser, "bluebird")
 
-    assert "Words are known for 4 of 5 ads searched." in page
+    assert "Words are known for 4 of 6 ads searched." in page
     assert "address or business name: 1 of 4 ads." in page
     assert 'class="note"' not in page
     assert "Only the first 200 characters" in search(browser, "x" * 200 + " -tents")
@@ -110,3 +112,30 @@ def test_links_keep_the_other_operators(browser):
 
     assert [found(browser.get(link).text) for link in chips] == [[2, 3], [0, 1, 2]]
     assert "<bdi>parkas -used -domain:rival</bdi>" in search(browser, "parkaz -used -domain:rival")
+
+
+@pytest.mark.parametrize(("typed", "can_be_checked"), [("Dr.Fern", False), ("Mr.Pizza", True)])
+def test_a_name_with_a_dot_finds_its_advertiser(browser, typed, can_be_checked):
+    page = search(browser, typed)
+
+    assert "/advertisers/AR08888888888" in page
+    assert (f"Check {typed.lower()} now" in page) is can_be_checked
+
+
+def test_an_unknown_ending_is_named(browser):
+    assert "“.con” is not a known ending" in search(browser, "tarn.con")
+
+
+@pytest.mark.parametrize(
+    "typed",
+    [
+        "Tarn.example",
+        "https://adstransparency.google.com?region=DE&domain=tarn.example",
+        "https://adstransparency.google.com?region=DE&amp;domain=tarn%2Eexample",
+        "adstransparency.google.com?domain=tarn.example",
+    ],
+)
+def test_a_new_domain_opens_its_page(browser, typed):
+    page = browser.get("/search", query_string={"q": typed}, follow_redirects=True)
+
+    assert page.request.path == "/domains/tarn.example"

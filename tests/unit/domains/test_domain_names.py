@@ -48,6 +48,10 @@ MEANT = [
     ("https://www.bing.com/ck/a?!&p=1&u=a1aHR0cDovL2V4YW1wbGUuY29t&ntb=1", "example.com"),
     ("https://shop.example/login?url=https://example.com", "shop.example"),
     ("https://adstransparency.google.com/advertiser/AR01?domain=example.com", "example.com"),
+    ("https://adstransparency.google.com?region=DE&domain=tarn.example", "tarn.example"),
+    ("adstransparency.google.com?domain=tarn.example", "tarn.example"),
+    ("https://eur01.safelinks.protection.outlook.com?url=tarn.example", "tarn.example"),
+    ("https://l.instagram.com?u=https%3A%2F%2Ftarn.example", "tarn.example"),
     ("https://bit.ly/", "bit.ly"),
     ("uk.com", "uk.com"),
     ("1und1.de", "1und1.de"),
@@ -81,6 +85,7 @@ REFUSED = [
     ("fe80::1%eth0", "“fe80::1%eth0” is an IP address, not a domain."),
     ("http://[2001:db8::1]:80/", "“2001:db8::1” is an IP address, not a domain."),
     ("::ffff:1.2.3.4", "“::ffff:1.2.3.4” is an IP address, not a domain."),
+    ("adstransparency.google.com?region=DE", "That link to Google’s archive names no domain."),
     ("me@example.com", "That is an e-mail address, not a domain: did you mean example.com?"),
     (
         "mailto:me@mail.example.com?subject=x",
