@@ -11,6 +11,7 @@ from hashlib import blake2b
 from urllib.parse import quote, quote_plus, urlsplit
 
 from ppcfetch.archive.egress import Proxy
+from ppcfetch.archive.preview.hosts import HOSTS
 from ppcfetch.archive.transport import Request
 from ppcfetch.archive.wire.answer import json_text
 from ppcfetch.archive.wire.names import ADVERTISER_PATH, SUGGESTIONS_PATH
@@ -37,8 +38,15 @@ _ACCOUNT = re.compile(
     rb"(?:[0-9]+|" + _TEXT + b")"
 )
 """The ID of a search leads to the account that paid for the search."""
+_PREVIEW_HOSTS = "|".join(
+    re.escape(urlsplit(url).netloc) for urls in HOSTS.values() for url in urls
+)
 _ADDRESS = re.compile(
-    rb"""(?P<escape>\\u[0-9a-f]{4}|\\.|%[0-9a-f]{2})
+    rb"(?P<kept>(?:"
+    + _PREVIEW_HOSTS.encode()
+    + rb""")(?:\\?/[\w.+~@%:=-]*+)+  # a preview's path
+        | [\w.+-]{1,64}+(?:@|%40|\\u0040)[0-9.]+x[\w-]*\.(?:png|jpe?g|gif|webp|svg|avif)(?![\w.-])
+        | \\u[0-9a-f]{4}|\\.|%[0-9a-f]{2})  # an escape
     | [\w.+-]{1,64}+(?:@|%40|&\#0*64;|&\#x40;|\\u0040)[\w-]+(?:\.[\w-]+)+  # e-mail
     | [0-9]{1,3}(?:\.[0-9]{1,3}){3}  # IPv4
     | (?:(?:[0-9a-f]{1,4}(?::|%3a)){7} | (?:[0-9a-f]{1,4}(?::|%3a)){1,6}(?::|%3a) | ::)
@@ -46,6 +54,7 @@ _ADDRESS = re.compile(
     """,
     re.VERBOSE | re.IGNORECASE,
 )
+"""E-mail and IP addresses. Files such as logo@2x.png only look like them, and are kept."""
 _INVISIBLE = re.compile(
     rb"<(script|style)\b.*?(?:</\1\s*>|\Z)|<!--.*?(?:-->|\Z)", re.DOTALL | re.IGNORECASE
 )
@@ -125,7 +134,7 @@ class Redactor:
                 text = text.replace(secret, _REMOVED)
             else:
                 text = re.sub(_WORD_START + re.escape(secret) + rb'(?!\w|":)', _REMOVED, text)
-        return _ADDRESS.sub(lambda found: found["escape"] or _REMOVED, text)
+        return _ADDRESS.sub(lambda found: found["kept"] or _REMOVED, text)
 
 
 def without_names(answer: bytes) -> bytes:
