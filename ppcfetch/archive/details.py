@@ -1,6 +1,6 @@
 """What the archive's own page of an ad says: where it was shown, to whom, and in which variants."""
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from datetime import date
 from enum import StrEnum
 from typing import Any
@@ -150,6 +150,10 @@ class AdDetails:
     """The name on the page. It is unproven whether that is the payer or the advertiser."""
     topic: str | None = None
     """Google's own label, such as Apparel."""
+    lacks_country: bool = field(default=False, compare=False)
+    """Whether the response had a country that could not be read. Not stored."""
+    warnings: tuple[str, ...] = field(default=(), compare=False)
+    """What was repaired or left out of the response. Not stored."""
 
     @property
     def platforms(self) -> dict[Platform, Impressions]:
@@ -213,6 +217,7 @@ class AdDetails:
     def to_json(self) -> dict[str, Any]:
         """Return the details as they are stored."""
         stored: dict[str, Any] = msgspec.to_builtins(self)
+        del stored["lacks_country"], stored["warnings"]
         return stored
 
     @classmethod

@@ -5,6 +5,7 @@ from collections.abc import Generator, Iterator, Mapping
 from functools import partial
 from typing import Protocol
 
+import structlog
 from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.archive.details import AdDetails
@@ -122,20 +123,25 @@ def _ask(
 
 def store_details(connection: Connection, ad: Mapping[str, str], details: AdDetails) -> None:
     """Store details without forgetting earlier ones, also where filters and exports find them."""
+    if details.warnings:
+        structlog.get_logger().warning(
+            "details.repaired", ad=ad["creative"], warnings=details.warnings
+        )
+    looked_up = [ALL_COUNTRIES] if details.countries and not details.lacks_country else []
     if (held := connection.scalar(_HELD, ad)) is not None:
         details = details.completed_by(AdDetails.from_json(held))
     stored, summary = json.dumps(details.to_json()), json.dumps(details.summary.to_json())
     connection.execute(_STORE, {**ad, "details": stored, "summary": summary})
     if details.countries:
-        shown = {(ad["advertiser"], ad["creative"]): _placements(details)}
+        shown = {(ad["advertiser"], ad["creative"]): _placements(details, looked_up)}
         for domain in connection.scalars(_DOMAINS, ad).all():
             add_placements(connection, domain, shown)
 
 
-def _placements(details: AdDetails) -> Placements:
-    """Return all countries of an ad, and the platforms on which it was certainly shown.
+def _placements(details: AdDetails, looked_up: list[str]) -> Placements:
+    """Return the countries of an ad, and the platforms on which it was certainly shown.
 
     Platforms are only named for Europe, so those that are missing stay unknown.
     """
     platforms = sorted(one for one, count in details.platforms.items() if count.is_some)
-    return Placements(sorted(details.countries or ()), platforms or None, [ALL_COUNTRIES])
+    return Placements(sorted(details.countries or ()), platforms or None, looked_up)

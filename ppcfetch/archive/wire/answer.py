@@ -2,12 +2,15 @@
 
 Source: recordings of the archive's web page. 64-bit numbers are strings, flags are true or absent,
 and any key can be missing. Numbers sent as text, and text sent as numbers, are repaired.
+
+Any other odd value makes the answer unreadable, unless its struct lists the field as `descriptive`.
+Such a field only describes an ad, so the smallest odd value in it is left out with a warning.
 """
 
 import json
 import re
 from functools import cache
-from typing import Any, NoReturn, TypeVar, get_args, get_origin
+from typing import Any, ClassVar, NoReturn, TypeVar, get_args, get_origin
 
 import msgspec
 from msgspec import field, structs
@@ -19,6 +22,7 @@ _MARK = b"\xef\xbb\xbf"
 """The byte order mark of UTF-8, which is not allowed before JSON."""
 _GUARD = b")]}'"
 """A line that some Google services put before JSON so that it cannot run as a script."""
+_LEFT_OUT = object()
 _WHOLE = re.compile(r"-?[0-9]{1,19}")
 
 
@@ -51,6 +55,8 @@ class Content(msgspec.Struct, gc=False, frozen=True):
 
 class Row(msgspec.Struct, gc=False, frozen=True):
     """One ad."""
+
+    descriptive: ClassVar = ("content", "format", "name", "days")
 
     advertiser: str | None = field(name="1", default=None)
     creative: str | None = field(name="2", default=None)
@@ -155,30 +161,49 @@ def _translate(error: msgspec.DecodeError) -> NoReturn:
     raise ArchiveUnreadable(message, field=name) from error
 
 
-def _repair(value: Any, expected: Any, findings: Anomalies) -> Any:
+def _repair(value: Any, expected: Any, findings: Anomalies, within: str = "") -> Any:
     """Return decoded JSON with numbers and text converted to the expected type.
 
-    A value that cannot be converted, such as a word for a number, stays as it is.
+    A value that cannot be converted, such as a word for a number, stays as it is. But `within` a
+    descriptive field of that name it is left out, and in a list an empty object keeps its place.
     """
     kinds = get_args(expected) or (expected,)
     if isinstance(value, dict):
-        known = {name: kind for each in kinds for name, kind in _fields(each)}
-        return {
-            name: _repair(item, known[name], findings) if name in known else item
-            for name, item in value.items()
-        }
-    if isinstance(value, list):
-        items = [get_args(kind)[0] for kind in kinds if get_origin(kind) is list]
-        return [_repair(item, items[0], findings) for item in value] if items else value
-    return value if value is None or type(value) in kinds else _scalar(value, kinds, findings)
+        value = dict(value)
+        for key, kind, descriptive in (known for each in kinds for known in _fields(each)):
+            if key in value:
+                value[key] = _repair(value[key], kind, findings, within or descriptive)
+        value = {key: item for key, item in value.items() if item is not _LEFT_OUT}
+    elif isinstance(value, list):
+        for item_kind in (get_args(kind)[0] for kind in kinds if get_origin(kind) is list):
+            items = [_repair(item, item_kind, findings, within) for item in value]
+            value = [{} if item is _LEFT_OUT else item for item in items]
+    elif value is not None and type(value) not in kinds:
+        value = _scalar(value, kinds, findings)
+    if within and not _fits(value, expected):
+        findings.note(f"unexpected value left out of {within}")
+        return _LEFT_OUT
+    return value
+
+
+def _fits(value: Any, expected: Any) -> bool:
+    try:
+        msgspec.convert(value, expected)
+    except msgspec.ValidationError:
+        return False
+    return True
 
 
 @cache
-def _fields(kind: Any) -> tuple[tuple[str, Any], ...]:
-    """Return the keys of an object and their types; nothing for any other type."""
+def _fields(kind: Any) -> tuple[tuple[str, Any, str], ...]:
+    """Return each key of a struct, with its type and, if it is descriptive, its name."""
     if not (isinstance(kind, type) and issubclass(kind, msgspec.Struct)):
         return ()
-    return tuple((each.encode_name, each.type) for each in structs.fields(kind))
+    descriptive = getattr(kind, "descriptive", ())
+    return tuple(
+        (each.encode_name, each.type, each.name if each.name in descriptive else "")
+        for each in structs.fields(kind)
+    )
 
 
 def _scalar(value: str | float, kinds: tuple[Any, ...], findings: Anomalies) -> str | float:

@@ -3,6 +3,7 @@
 from collections.abc import Iterable
 from contextlib import suppress
 from datetime import date
+from typing import ClassVar
 
 import msgspec
 from msgspec import field
@@ -97,6 +98,8 @@ class _Labels(msgspec.Struct):
 
 
 class _Creative(msgspec.Struct):
+    descriptive: ClassVar = ("variants", "audience", "labels", "countries", "total", "payer")
+
     variants: list[Content] | None = field(name="5", default=None)
     audience: _Audience | None = field(name="13", default=None)
     labels: _Labels | None = field(name="16", default=None)
@@ -135,6 +138,8 @@ def read_details(body: bytes) -> AdDetails | None:
         audience=_audience(creative.audience),
         payer=findings.text(name, longest=MAX_NAME_LENGTH, name="payer") if name else None,
         topic=TOPICS.get(topic.id or 0) if topic else None,
+        lacks_country=any(shown.place is None for shown in creative.countries or ()),
+        warnings=findings.warnings(),
     )
 
 

@@ -5,6 +5,7 @@ nothing was found, so only a response that says so in as many words, or with a z
 """
 
 from datetime import datetime
+from typing import ClassVar
 
 import msgspec
 
@@ -37,6 +38,8 @@ class _Range(msgspec.Struct):
 
 
 class _Advertiser(msgspec.Struct):
+    descriptive: ClassVar = ("name", "region", "ads_count")
+
     id: str | None = None
     name: str | None = None
     region: str | None = None
@@ -50,6 +53,8 @@ class _Image(msgspec.Struct):
 
 
 class _Ad(msgspec.Struct):
+    descriptive: ClassVar = ("format", "total_days_shown", "image", "details_script_link")
+
     id: str | None = None
     advertiser: _Advertiser | None = None
     format: str | None = None

@@ -5,6 +5,7 @@ Source: its documentation, and recorded responses. Links to SerpApi in them are 
 
 import re
 from datetime import UTC, date, datetime
+from typing import ClassVar
 
 import msgspec
 
@@ -35,6 +36,16 @@ _UNIX_TIMES = range(10**9, 10**10)
 
 
 class _Ad(msgspec.Struct):
+    descriptive: ClassVar = (
+        "advertiser",
+        "format",
+        "total_days_shown",
+        "image",
+        "width",
+        "height",
+        "link",
+    )
+
     advertiser_id: str | None = None
     advertiser: str | None = None
     ad_creative_id: str | None = None
@@ -57,6 +68,8 @@ class _Region(msgspec.Struct):
 
 
 class _Information(msgspec.Struct):
+    descriptive: ClassVar = ("format", "ad_funded_by", "regions")
+
     total_results: int | None = None
     results_state: str | None = None
     format: str | None = None
@@ -69,23 +82,27 @@ class _Pagination(msgspec.Struct):
 
 
 class _Profile(msgspec.Struct):
+    descriptive: ClassVar = ("name", "legal_name", "country_code")
+
     id: str | None = None
     name: str | None = None
     legal_name: str | None = None
     country_code: str | None = None
 
 
-class _Search(Envelope):
+class _Response(Envelope):
     search_information: _Information | None = None
-    ad_creatives: list[_Ad | None] | None = None
-    """In the details of an ad, its variants."""
-    serpapi_pagination: _Pagination | None = None
-    advertiser: _Profile | None = None
 
     @property
     def found_nothing(self) -> bool:
         state = self.search_information and self.search_information.results_state
         return self.says_no_results or state == "Fully empty"
+
+
+class _Search(_Response):
+    ad_creatives: list[_Ad | None] | None = None
+    serpapi_pagination: _Pagination | None = None
+    advertiser: _Profile | None = None
 
 
 class _Account(Envelope):
@@ -127,9 +144,12 @@ def read_details(body: bytes) -> AdDetails | None:
 
     Raises: ArchiveUnavailable, ArchiveUnreadable.
     """
-    search = _search_in(body, Anomalies())
+    findings = Anomalies()
+    search = decode_as(_Response, body, findings)
+    search.require_success(_TITLE)
     about = search.search_information
-    if search.found_nothing or (about is None and search.error):
+    # For an ad without variants, the error says "no results" beside its regions.
+    if (search.found_nothing and not (about and about.regions)) or (about is None and search.error):
         return None
     if about is None or about == _Information():
         raise search.unknown(_TITLE, "search_information")
@@ -141,6 +161,8 @@ def read_details(body: bytes) -> AdDetails | None:
     return AdDetails(
         countries=None if about.regions is None else countries,
         payer=stored_name(about.ad_funded_by),
+        lacks_country=any(region.region is None for region in about.regions or ()),
+        warnings=findings.warnings(),
     )
 
 
