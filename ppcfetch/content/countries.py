@@ -2,19 +2,21 @@
 
 A search can be limited to such a placement, and lists the most recently shown ads first, as all
 searches do. So an ad that it has passed without listing it was not shown there.
-An ad that the archive has dropped usually looks the same.
+An ad that the archive has dropped usually looks the same. Such lists have been seen out of order,
+and then only their end shows that an ad is not among them.
 """
 
 import json
 from collections.abc import Collection, Generator, Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass
+from datetime import UTC, datetime
 from functools import partial
 from math import inf
 from typing import Any
 
 from sqlalchemy import Connection, Engine, text
 
-from ppcfetch.archive.order import reached
+from ppcfetch.archive.order import reached, times_of, without_strays
 from ppcfetch.archive.placements import PLATFORMS_BEGIN, is_platform, search_in
 from ppcfetch.content.placements import most_pages
 from ppcfetch.content.window import CURRENT, NEWEST, AdKey, lock_advertisers, window_of
@@ -120,12 +122,19 @@ def _search_on(
         if search["cursor"] is None or search["pages"] in rejected or len(rejected) >= MAX_RESTARTS:
             raise
         # A cursor may not outlast a long rest.
-        again = {"cursor": None, "pages": 0, "rejected_after": [*rejected, search["pages"]]}
+        again = {
+            "cursor": None,
+            "pages": 0,
+            "passed": None,
+            "rejected_after": [*rejected, search["pages"]],
+        }
         return {**found, "search": {**search, **again}}
     ads, on_page = found["ads"], {ad.creative_id for ad in page.ads}
     places = (place for place, (_, creative) in enumerate(ads) if creative in on_page)
     listed, pages = sorted({*search["listed"], *places}), search["pages"] + 1
-    back_to = reached(page.ads)
+    ceiling = search.get("passed") and datetime.fromtimestamp(search["passed"], UTC)
+    is_unordered = search.get("is_unordered") or without_strays(times_of(page.ads), ceiling) is None
+    back_to = None if is_unordered else reached(page.ads)
     # Seconds since 1970. An ad without a date is only passed at the end.
     passed = -1 if page.next_cursor is None else back_to.timestamp() if back_to else None
     if (
@@ -140,7 +149,7 @@ def _search_on(
             "reached": {**found["reached"], placement: passed},
         }
     search = {**search, "cursor": page.next_cursor, "pages": pages, "listed": listed}
-    return {**found, "search": search}
+    return {**found, "search": {**search, "passed": passed, "is_unordered": is_unordered}}
 
 
 def add_placements(connection: Connection, domain: str, ads: Mapping[AdKey, Placements]) -> None:

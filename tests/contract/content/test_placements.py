@@ -8,7 +8,7 @@ import pytest
 from ppcfetch.archive.ad import ArchivePage
 from ppcfetch.archive.details import AdDetails, Exposure, Impressions, Platform
 from ppcfetch.content.countries import read_countries
-from ppcfetch.content.details import read_details, read_many_details
+from ppcfetch.content.details import read_details, read_many_details, store_details
 from ppcfetch.content.placements import most_pages
 from ppcfetch.content.request import COUNTRIES, JOBS_AT_ONCE, queue_countries
 from ppcfetch.domains.domain_name import DomainName
@@ -232,3 +232,31 @@ def test_the_page_of_an_ad_settles_all_countries_and_only_proven_platforms(conte
     assert stored(content, "platforms") == {"1": (["search"],)}
     assert not ask(content, "US", "search")
     assert ask(content, "shopping")
+
+
+@pytest.mark.parametrize(
+    ("listed", "platforms"),
+    [
+        ([40, 2, 41, 42, 20], None),
+        ([5, 6, 2, 40, 20], None),
+        ([40, 2, 20], ["youtube"]),
+        ([40, 2, 41], []),
+    ],
+)
+def test_a_list_out_of_order_rules_an_ad_out_only_at_its_end(content, listed, platforms):
+    content.walked(text_ad(20))
+    ask(content, "youtube")
+
+    work(content, youtube=[text_ad(number) for number in listed])
+
+    assert content.stored().get("20", {}).get("platforms") == platforms
+
+
+def test_details_with_an_unreadable_country_rule_no_country_out(content):
+    content.walked(ADS[0])
+    ad = {"advertiser": ADS[0].advertiser_id, "creative": ADS[0].creative_id}
+
+    with content.postgres.engine.begin() as connection:
+        store_details(connection, ad, AdDetails(countries={"FR": Exposure()}, lacks_country=True))
+
+    assert stored(content, "countries", "looked_up") == {"1": (["FR"], [])}
