@@ -100,6 +100,7 @@ CREATE TABLE ad_content (
     unread text,
     tried_version smallint,
     tried_models text[],
+    looked_up_at jsonb DEFAULT '{}'::jsonb NOT NULL,
     CONSTRAINT ad_content_source_check CHECK ((source = ANY (ARRAY['script'::text, 'picture'::text]))),
     CONSTRAINT ad_content_state_check CHECK ((state = ANY (ARRAY['waiting'::text, 'read'::text, 'failed'::text, 'gone'::text, 'none'::text])))
 );
@@ -155,6 +156,8 @@ COMMENT ON COLUMN ad_content.unread IS 'why its picture gave no words: unclear, 
 COMMENT ON COLUMN ad_content.tried_version IS 'of the reader that last tried its picture; a later one tries again';
 
 COMMENT ON COLUMN ad_content.tried_models IS 'the OCR models that were installed for those tries';
+
+COMMENT ON COLUMN ad_content.looked_up_at IS 'when each of looked_up was last looked up; releases before 0.11.0 kept no time';
 
 CREATE FUNCTION copy_content(said ad_content, target text) RETURNS void
     LANGUAGE plpgsql
@@ -1648,6 +1651,15 @@ CREATE TABLE failed_chores (
 
 COMMENT ON COLUMN failed_chores.since IS 'first failure after the last success';
 
+CREATE TABLE failing_hosts (
+    host text NOT NULL,
+    failures bigint DEFAULT 1 NOT NULL,
+    first_failed_at timestamp with time zone DEFAULT now() NOT NULL,
+    last_failed_at timestamp with time zone DEFAULT now() NOT NULL
+);
+
+COMMENT ON TABLE failing_hosts IS 'hosts of previews whose requests have all failed since their last response';
+
 CREATE TABLE fetch_times (
     fetch_id bigint NOT NULL,
     finished_at timestamp with time zone NOT NULL
@@ -2856,6 +2868,9 @@ ALTER TABLE ONLY facts
 
 ALTER TABLE ONLY failed_chores
     ADD CONSTRAINT failed_chores_pkey PRIMARY KEY (chore);
+
+ALTER TABLE ONLY failing_hosts
+    ADD CONSTRAINT failing_hosts_pkey PRIMARY KEY (host);
 
 ALTER TABLE ONLY fetch_times
     ADD CONSTRAINT fetch_times_pkey PRIMARY KEY (fetch_id);

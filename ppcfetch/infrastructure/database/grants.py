@@ -84,6 +84,7 @@ RIGHTS = {
     "followers": Rights(READ, WRITE, WRITE),
     "incomplete_checks": Rights(READ, READ, READ),
     "jobs": Rights(READ, WRITE, WRITE),
+    "failing_hosts": Rights(READ, READ, WRITE),
     "outages": Rights(READ, READ, WRITE),
     "page_log": Rights(READ, READ, WRITE),
     "pauses": Rights(READ, WRITE, WRITE),
