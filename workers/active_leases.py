@@ -48,8 +48,14 @@ class ActiveLease:
 
     @property
     def is_suspect(self) -> bool:
-        """Whether the job may have killed its last worker and has stored nothing since."""
-        return self._lease.job.starts > 1
+        """Whether the job may have killed several workers lately, or one since its last step."""
+        return self._lease.job.starts > 1 or self._lease.crashes_often
+
+    @property
+    def has_had_its_turn(self) -> bool:
+        """Whether a suspect has stored a step and run long enough to let the next suspect run."""
+        is_long = self._now() - self.began >= self._limits.renew.total_seconds()
+        return self._lease.crashes_often and self.pages > 0 and is_long
 
     def check(self) -> None:
         """Return while the lease may be relied on. Raises: LeaseLost."""
@@ -91,8 +97,8 @@ class ActiveLeases:
 
     def __init__(self) -> None:
         """Begin without any."""
-        self.suspects: dict[int, tuple[int, Delivery]] = {}
-        """Jobs that wait here because they may have killed their last worker, with their starts."""
+        self.suspects: dict[int, tuple[float, Delivery]] = {}
+        """Jobs that wait here because they may have killed a worker, and when each last ran."""
         self.needs_repair = False
         """A lease was lost or a server has failed, so a row or a message may be left behind."""
         self._lock = threading.Lock()

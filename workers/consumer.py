@@ -3,7 +3,7 @@
 The one place that catches every exception: whatever a handler does, the row learns of it.
 """
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from datetime import timedelta
 
@@ -30,6 +30,7 @@ class Consumer:
     budget: Budget | None
     """How long a job may run before others have their turn, None without limit."""
     max_attempts: int
+    has_waiting_suspects: Callable[[], bool] = lambda: False
 
     def run(self, held: ActiveLease) -> Outcome:
         """Run a leased job until it ends, must stop, or fails; return what its end means."""
@@ -42,6 +43,8 @@ class Consumer:
                     return HandBack()
                 if self._must_give_way(held):
                     return Spill()
+                if self.has_waiting_suspects() and held.has_had_its_turn:
+                    return HandBack()
         except Exception as error:  # noqa: BLE001 - whatever a handler raises ends its run only
             if not isinstance(error, PpcFetchError):
                 structlog.get_logger().exception("handler.failed", job=job.id)

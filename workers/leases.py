@@ -13,7 +13,8 @@ When a delivery gets no lease, its message is treated as follows:
 """
 
 import uuid
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import AbstractContextManager, nullcontext
 from typing import Any
 
 import structlog
@@ -45,6 +46,7 @@ class Leasing:
         pool: Pool,
         limits: Limits,
         admitter: Admitter,
+        showing_life: Callable[[], AbstractContextManager[None]] = nullcontext,
     ) -> None:
         """Keep the ports of one consumer in one pool."""
         self._jobs = ports.jobs
@@ -55,6 +57,7 @@ class Leasing:
         self._limits = limits
         self._clock = ports.clock
         self._admitter = admitter
+        self._showing_life = showing_life
 
     def lease(self, deliveries: Sequence[Delivery]) -> Sequence[ActiveLease]:
         """Lease what can be leased, and answer the rest.
@@ -66,21 +69,25 @@ class Leasing:
         for delivery in self._readable(deliveries):
             if delivery.job_id is not None:
                 by_job.setdefault(delivery.job_id, delivery)
-        return self._lease(by_job, suspects=False) if by_job else ()
+        if not by_job:
+            return ()
+        with self._showing_life():
+            return self._lease(by_job, suspects=False)
 
     def lease_suspect(self) -> Sequence[ActiveLease]:
         """Lease one job that may have killed its last worker, unless such a job runs here.
 
         So a job that kills its workers never counts a start against another such job, and a healthy
-        one that was beside it stores something before it is beside it again. The job with the
-        fewest starts is first: it waits for no job that keeps killing its workers.
+        one that was beside it stores something before it is beside it again. The job whose last
+        lease is oldest is first, so none waits twice for a job that keeps killing its workers.
         """
         suspects = self._leases.suspects
         if not suspects or any(held.is_suspect for held in self._leases.all()):
             return ()
         job_id = min(suspects, key=lambda job_id: suspects[job_id][0])
         _, delivery = suspects.pop(job_id)
-        return self._lease({job_id: delivery}, suspects=True)
+        with self._showing_life():
+            return self._lease({job_id: delivery}, suspects=True)
 
     def _lease(self, by_job: Mapping[int, Delivery], *, suspects: bool) -> Sequence[ActiveLease]:
         asked = self._clock.monotonic()
@@ -129,7 +136,7 @@ class Leasing:
     def _answer(self, refused: Sequence[tuple[Delivery, LeaseRefusal]]) -> None:
         for delivery, refusal in refused:
             if refusal.why is RefusalReason.SUSPECT:
-                self._leases.suspects[refusal.job_id] = refusal.starts, delivery
+                self._leases.suspects[refusal.job_id] = refusal.leased_at, delivery
             mine = self._leases.of(refusal.job_id) if refusal.why is RefusalReason.HELD else None
             if mine is not None:
                 # Redis lost the first message of a job that we are running: from now on this

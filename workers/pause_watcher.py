@@ -37,6 +37,10 @@ class PauseWatcher:
             return ""
         return self._error or "the database gave no answer"
 
+    def has_failed(self) -> bool:
+        """Return whether the last poll got no answer; any thread may ask."""
+        return bool(self._error)
+
     def poll(self) -> None:
         """Ask once; without an answer the last one still holds."""
         try:

@@ -25,6 +25,7 @@ from workers.leases import Leasing
 from workers.pause_watcher import PauseWatcher
 from workers.receiver import Receiver
 from workers.settler import Settler
+from workers.sign_of_life import SignOfLife
 from workers.signals import notify_systemd
 from workers.slots import Slots
 from workers.sweeper import Sweeper
@@ -76,12 +77,20 @@ class WorkerPool:
         self._admitter = Admitter(ports, woken=threads.signal())
         self._heartbeat = Heartbeat(ports, leases=self.leases, limits=work.limits)
         self._receiver = Receiver(ports, leases=self.leases, limits=work.limits)
+        self._sign_of_life = SignOfLife(
+            ports,
+            leases=self.leases,
+            limits=work.limits,
+            woken=threads.signal(),
+            is_cut_off=self._pause_watcher.has_failed,
+        )
         self._leasing = Leasing(
             ports,
             leases=self.leases,
             pool=work.pool,
             limits=work.limits,
             admitter=self._admitter,
+            showing_life=self._sign_of_life.leasing,
         )
         self._caller = threads.signal()
         self._settler = Settler(
@@ -98,6 +107,7 @@ class WorkerPool:
             paused=paused,
             budget=work.budget,
             max_attempts=work.limits.max_attempts,
+            has_waiting_suspects=lambda: bool(self.leases.suspects),
         )
         self.slots = Slots(work.threads, consumer=consumer, settler=self._settler, threads=threads)
 
@@ -133,6 +143,7 @@ class WorkerPool:
         self._start("settler", self._settler.run)
         self._start("sweeper", partial(sweeper.run, self.stopping))
         self._start("heartbeat", beat)
+        self._start("sign-of-life", self._sign_of_life.run)
         watch = partial(
             self._pause_watcher.watch,
             self.stopping,
@@ -147,7 +158,7 @@ class WorkerPool:
         self._admitter.wake(())  # there may be jobs that nothing has admitted yet
 
     def _loop(self) -> None:
-        pause = 0.0
+        pause, longest = 0.0, min(MAX_PAUSE_SECONDS, self._work.limits.renew.total_seconds())
         while not self.stopping.wait(pause):
             self._report_alive()
             if self._pause_watcher.paused.is_set():
@@ -156,7 +167,7 @@ class WorkerPool:
             try:
                 self._turn()
             except Unavailable as unavailable:
-                pause = min(max(pause * 2, FIRST_PAUSE_SECONDS), MAX_PAUSE_SECONDS)
+                pause = min(max(pause * 2, FIRST_PAUSE_SECONDS), longest)
                 structlog.get_logger().warning(
                     "receiver.paused", error=str(unavailable), seconds=pause
                 )

@@ -1,8 +1,9 @@
 """Leases: who may work on a job, proved by a token in the stream and a request id in the row."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from enum import StrEnum
+from hashlib import sha256
 
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import Job
@@ -15,6 +16,11 @@ class Holder:
     consumer: str
     process: str
     """Where it runs, then a uuid: no other process has the same."""
+
+    @property
+    def key(self) -> int:
+        """The positive bigint by which both servers know the process."""
+        return int.from_bytes(sha256(self.process.encode()).digest()[:8]) >> 1
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,6 +73,8 @@ class Lease:
     """A uuid drawn for this lease."""
     recovered_from: str | None = None
     """The consumer whose lease on the job had expired; None if the job was queued."""
+    crashes_often: bool = False
+    """The job has lost several workers lately, so it stays a suspect whatever it stores."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,6 +86,7 @@ class Absence:
     request: str
     beat_at: datetime
     is_expired: bool
+    process_key: int = 0
 
 
 class RefusalReason(StrEnum):
@@ -103,6 +112,8 @@ class LeaseRefusal:
     """The row's pool, None when there is no row."""
     starts: int = 0
     """How often a suspect was started without storing anything."""
+    leased_at: float = field(default=0.0, compare=False)
+    """When a suspect was last leased, in seconds since 1970."""
 
 
 @dataclass(frozen=True, slots=True)

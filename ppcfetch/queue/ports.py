@@ -46,9 +46,9 @@ class Jobs(Protocol):
         """Lease jobs in one statement; return one answer for each job id.
 
         Allowed when the row is queued, due and of this pool, or running without a heartbeat for a
-        lease. A job whose last worker ended without a report is a suspect: it is leased only on
-        request, so that a worker never runs two of them. A job whose starts are used up becomes
-        dead in the same statement.
+        lease. A job is a suspect if it lost its last worker before storing anything, or has lost
+        several lately. It is leased only on request, so that a worker never runs two of them. A job
+        whose starts are used up becomes dead in the same statement.
         """
         ...
 
@@ -76,14 +76,15 @@ class Jobs(Protocol):
 class Presence(Protocol):
     """Ends leases early that nobody holds. Their jobs are then recovered like any others.
 
-    A job that was recovered before and has stored nothing since is left to its lease.
+    A job that was recovered before and has stored nothing since is left to its lease, and so is one
+    that sends something.
     """
 
     def absences(self, job_ids: Collection[int]) -> Sequence[Absence]:
         """Return the leases of these jobs whose process has no session, by job id.
 
         Nothing is returned about a process that has lost its sessions to a restart or a failover,
-        or that never had one of its own.
+        or that never had one of its own, nor about a job that was recovered in the last hour.
         """
         ...
 

@@ -9,6 +9,7 @@ from ppcfetch.errors import DatabaseFull, DatabaseUnavailable, DatabaseUnfit, No
 from ppcfetch.infrastructure.clock import Clock
 from ppcfetch.queue.job import Job
 from ppcfetch.queue.lease import Holder, Lease
+from ppcfetch.queue.liveness import SignsOfLife
 from ppcfetch.queue.pause import Pauses
 from ppcfetch.queue.ports import (
     Acknowledger,
@@ -117,3 +118,5 @@ class WorkerPorts:
     """No worker has swept this database yet, so an empty Redis has lost nothing."""
     presence: Presence | None = None
     """Without it, only time ends a lease."""
+    signs_of_life: SignsOfLife | None = None
+    """Without them, this worker takes no other for dead."""

@@ -12,14 +12,18 @@ from tests.e2e.deployment import Deployment
 from tests.e2e.successors import (
     REASONS,
     SUPERVISORS,
+    age_recoveries,
     begin_long_check,
     hide_locks,
     supervised,
     wait_for_takeover,
 )
+from workers.deaths import GRACE_SECONDS
 
 ROUNDS = 5
 MAX_SECONDS = 3
+MAX_SUCCESSOR_SECONDS = MAX_SECONDS + GRACE_SECONDS
+"""A new worker has to start, and then to look twice."""
 MAX_RATIO = 0.1
 SAVED_AFTER = """
 SELECT extract(epoch FROM min(written_at))::float FROM page_log WHERE written_at > to_timestamp(%s)
@@ -40,6 +44,7 @@ def deployment(database_url, redis_url, tmp_path):
 
 def time_kill(deployment, holder):
     """Return the seconds until the next lease and until the next saved page."""
+    age_recoveries(deployment)
     killed = time.time()
     holder.kill()
     leased = wait_for_takeover(deployment, killed)
@@ -74,6 +79,7 @@ def test_the_successor_of_the_only_worker(deployment, supervisor):
     leased = []
     with supervised(deployment, supervisor, "interactive") as replace_worker:
         for _ in range(ROUNDS):
+            age_recoveries(deployment)
             started = replace_worker()
             leased.append(wait_for_takeover(deployment, started) - started)
 
@@ -81,4 +87,4 @@ def test_the_successor_of_the_only_worker(deployment, supervisor):
         f"\nrecovery, {supervisor}: leased {median(leased):.1f} s after the successor's start"
         f" (at most {max(leased):.1f})"
     )
-    assert median(leased) <= MAX_SECONDS
+    assert median(leased) <= MAX_SUCCESSOR_SECONDS

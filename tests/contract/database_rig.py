@@ -62,6 +62,7 @@ _TIMES = {
     "lists": ("created_at",),
     "jobs": ("due_at", "taken_at", "beat_at", "progressed_at", "finished_at"),
     "page_log": ("written_at",),
+    "recoveries": ("recovered_at",),
     "pictures": ("stored_at",),
     "preview_backlog": ("due_at",),
     "quota": ("began_at", "ends_at", "read_at", "asked_at", "searched_at", "refused_until"),

@@ -49,6 +49,11 @@ def wait_for_takeover(deployment, since):
     return leased
 
 
+def age_recoveries(deployment):
+    """Make the next kill a first one again: a job that was recovered lately waits for its lease."""
+    deployment.query("UPDATE recoveries SET recovered_at = now() - interval '2 hours' RETURNING 1")
+
+
 @contextmanager
 def supervised(deployment, supervisor, pool):
     """Run a long check. Yield a function that kills its worker, and returns the next one's start.

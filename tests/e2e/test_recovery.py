@@ -16,6 +16,7 @@ from tests.e2e.successors import (
     LONG,
     REASONS,
     SUPERVISORS,
+    age_recoveries,
     begin_long_check,
     hide_locks,
     supervised,
@@ -94,6 +95,7 @@ def test_a_killed_workers_job_goes_on_without_waiting_for_its_lease(deployment, 
         deployment.wait_for_pages(LONG, recovered["page"] + 1)
         assert deployment.one("SELECT count(*) FROM recoveries") == kills
         if IS_SOAK:
+            age_recoveries(deployment)
             holder, other = other, deployment.start_worker(pool)
 
     pages = [row["page"] for row in deployment.query("SELECT page FROM page_log ORDER BY page")]

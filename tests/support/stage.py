@@ -149,6 +149,7 @@ class Seat:
             budget=self.budget,
             max_attempts=self.limits.max_attempts,
             paused=self.paused,
+            has_waiting_suspects=lambda: bool(self.leases.suspects),
         )
 
     def lease(self, free: int = 1) -> Sequence[ActiveLease]:
@@ -230,6 +231,7 @@ class Stage:
             handlers={WALK: self.walk},
             clock=self.clock,
             presence=self.database,
+            signs_of_life=self.redis,
         )
 
     def walk(self, run: Run) -> Iterator[Progress | None]:

@@ -56,6 +56,10 @@ class Keys:
         """The lock on a consumer name; its value says which process has it."""
         return f"{self.prefix}:consumer:{name}"
 
+    def alive(self, process_key: int) -> str:
+        """The sign of life of a worker that has jobs."""
+        return f"{self.prefix}:alive:{process_key}"
+
     @staticmethod
     def pool_of(name: str) -> Pool | None:
         """Return the pool of a consumer name such as bulk.1, None when it is none.

@@ -22,6 +22,7 @@ from ppcfetch.infrastructure.database.driver import ask, lent
 from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.pool import Pool
 from ppcfetch.queue.after_commit import or_at_the_next_sweep
+from ppcfetch.queue.postgres.crash_loops import RECENT_RECOVERIES
 
 WINDOW = 8
 """The jobs of a pool that are ready in the stream and not leased yet, unless set otherwise."""
@@ -43,12 +44,15 @@ WHERE id = ANY(CAST(%(ids)s AS bigint[])) AND state = 'queued' AND admitted
 
 # The chosen few are passed on as an array, because the planner expects a tenth of all rows from a
 # LIMIT that it does not know, and would read the whole table for them.
-ADMIT = b"""
+# Suspects may wait for each other while threads are free, so they take no place in the window.
+ADMIT = f"""
 WITH room AS MATERIALIZED (
-    SELECT pools.pool, greatest(%(window)s - count(ready.id), 0) AS free
+    SELECT pools.pool, greatest(%(window)s - count(jobs.id) FILTER (
+        WHERE jobs.fence < 3 OR (SELECT count(*) < 2 FROM {RECENT_RECOVERIES})
+    ), 0) AS free
     FROM (VALUES ('interactive'), ('bulk')) AS pools (pool)
-    LEFT JOIN jobs AS ready ON ready.pool = pools.pool AND ready.state = 'queued'
-        AND ready.admitted AND ready.due_at <= clock_timestamp()
+    LEFT JOIN jobs ON jobs.pool = pools.pool AND jobs.state = 'queued'
+        AND jobs.admitted AND jobs.due_at <= clock_timestamp()
     GROUP BY pools.pool
 ), next AS MATERIALIZED (
     SELECT waiting.id FROM room CROSS JOIN LATERAL (
@@ -61,7 +65,7 @@ WITH room AS MATERIALIZED (
 )
 UPDATE jobs SET admitted = true WHERE id = ANY(ARRAY(SELECT id FROM next))
 RETURNING id, pool
-"""
+""".encode()  # noqa: S608 -- our own text
 
 
 def admit(engine: Engine, window: int, again: Collection[int] = ()) -> Sequence[tuple[int, Pool]]:

@@ -20,6 +20,7 @@ from ppcfetch.queue.job import Job, JobState
 from ppcfetch.queue.lease import Holder, Lease, LeaseRefusal, Limits, RefusalReason
 from ppcfetch.queue.outcome import Outcome
 from ppcfetch.queue.ports import LeaseRequest
+from ppcfetch.queue.postgres.crash_loops import CRASHES_OFTEN
 from ppcfetch.queue.postgres.kinds import Kinds, tell_ended
 from ppcfetch.queue.postgres.outcomes import ends_job, settle_outcomes
 from ppcfetch.queue.postgres.presence import LOCKED_ON, key_of
@@ -38,7 +39,8 @@ WITH asked AS (
     SELECT id, request
     FROM unnest(CAST(%(ids)s AS bigint[]), CAST(%(requests)s AS text[])) AS asked (id, request)
 ), found AS (
-    SELECT {_COLUMNS}, asked.request AS asked_request,
+    SELECT {_COLUMNS}, asked.request AS asked_request, jobs.taken_at,
+        {CRASHES_OFTEN} AS crashes_often,
         CASE
             WHEN jobs.request = asked.request THEN (
                 SELECT last_holder FROM recoveries
@@ -61,6 +63,7 @@ WITH asked AS (
             WHEN jobs.kind <> ALL(CAST(%(runs)s AS text[])) THEN 'unknown kind'
             WHEN jobs.starts >= %(max_starts)s THEN 'dies'
             WHEN jobs.starts > 0 AND NOT %(suspects)s THEN 'suspect'
+            WHEN NOT %(suspects)s AND {CRASHES_OFTEN} THEN 'suspect'
             ELSE 'free'
         END AS verdict
     FROM jobs JOIN asked ON asked.id = jobs.id
@@ -98,11 +101,11 @@ WITH asked AS (
         END
     FROM found
     WHERE jobs.id = found.id AND found.verdict = ANY(CAST(%(written)s AS text[]))
-    RETURNING {_COLUMNS}, found.verdict, found.recovered_from
+    RETURNING {_COLUMNS}, found.verdict, found.recovered_from, found.crashes_often
 )
-SELECT {JOB_COLUMNS}, verdict, recovered_from FROM taken
+SELECT {JOB_COLUMNS}, verdict, recovered_from, crashes_often, NULL AS taken_at FROM taken
 UNION ALL
-SELECT {JOB_COLUMNS}, verdict, recovered_from FROM found
+SELECT {JOB_COLUMNS}, verdict, recovered_from, crashes_often, taken_at FROM found
 WHERE verdict <> ALL(CAST(%(written)s AS text[]))
 """.encode()  # noqa: S608 -- column names of our own
 
@@ -170,9 +173,10 @@ def take_leases(
 
 def _answer(row: Any, holder: Holder, request: str) -> Lease | LeaseRefusal:
     if row.verdict in _LEASED:
-        return Lease(job_of(row), row.fence, holder, request, row.recovered_from)
+        return Lease(job_of(row), row.fence, holder, request, row.recovered_from, row.crashes_often)
     starts = row.starts if row.verdict == "suspect" else 0
-    return LeaseRefusal(row.id, _REFUSALS[row.verdict], Pool(row.pool), starts)
+    leased_at = row.taken_at.timestamp() if row.taken_at else 0.0
+    return LeaseRefusal(row.id, _REFUSALS[row.verdict], Pool(row.pool), starts, leased_at)
 
 
 def job_of(row: Any) -> Job:

@@ -12,7 +12,6 @@ from collections.abc import Collection, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from hashlib import sha256
 
 import psycopg
 from sqlalchemy import Engine, event
@@ -21,6 +20,7 @@ from ppcfetch.infrastructure.database.connection import GuardedConnection
 from ppcfetch.infrastructure.database.driver import Raw, array, ask, impatient, lent
 from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.queue.lease import Absence, Holder, Lease, Limits
+from ppcfetch.queue.postgres.crash_loops import RECENT_RECOVERIES
 
 LOCKED_ON = (
     "CASE current_setting('ppcfetch.present', true) WHEN 'on' THEN pg_postmaster_start_time() END"
@@ -55,14 +55,16 @@ SELECT pg_postmaster_start_time() AS started_at,
 _MAY_EXPIRE_EARLY = """
 state = 'running' AND process_fence = fence AND (starts = 0 OR starts = 1 AND NOT EXISTS (
     SELECT FROM recoveries WHERE job_id = jobs.id AND recoveries.request = jobs.request
-))
+)) AND kind <> ALL(CAST(%(sending)s AS text[]))
 """
 
+# Nor does progress make a crash loop fast: other jobs need the time between two crashes.
 _HOLDERS = f"""
 SELECT id, holder, request, beat_at, process_key, server_started_at,
     beat_at <= clock_timestamp() - CAST(%(lease)s AS interval) AS is_expired
 FROM jobs
 WHERE id = ANY(CAST(%(ids)s AS bigint[])) AND server_started_at IS NOT NULL AND {_MAY_EXPIRE_EARLY}
+    AND NOT EXISTS (SELECT FROM {RECENT_RECOVERIES})
 ORDER BY id
 """.encode()  # noqa: S608 -- our own text
 
@@ -93,7 +95,7 @@ WHERE id = ANY(ARRAY(
 
 def key_of(process: str) -> int:
     """Return the key of a process's advisory lock, a positive bigint."""
-    return int.from_bytes(sha256(process.encode()).digest()[:8]) >> 1
+    return Holder("", process).key
 
 
 def show_presence(engine: Engine, process: str, lease: timedelta) -> None:
@@ -148,17 +150,20 @@ def read_sessions(raw: Raw) -> Sessions | None:
 class PostgresPresence:
     """The port `ppcfetch.queue.ports.Presence` on PostgreSQL."""
 
-    def __init__(self, engine: Engine, limits: Limits) -> None:
+    def __init__(self, engine: Engine, limits: Limits, *, sending: Collection[str] = ()) -> None:
+        """Keep the kinds of jobs that send mail or webhooks, whose leases never end early."""
+        self._sending = array(sending)
         self._engine = engine
         self._lease = limits.lease
 
     def absences(self, job_ids: Collection[int]) -> Sequence[Absence]:
         """Return the leases of these jobs whose process has no session now."""
+        values = {"ids": array(job_ids), "lease": self._lease, "sending": self._sending}
         with translated(), lent(self._engine) as raw, impatient(raw):
-            rows = ask(raw, _HOLDERS, {"ids": array(job_ids), "lease": self._lease}).fetchall()
+            rows = ask(raw, _HOLDERS, values).fetchall()
             sessions = read_sessions(raw) if rows else None
         return [
-            Absence(row.id, row.holder, row.request, row.beat_at, row.is_expired)
+            Absence(row.id, row.holder, row.request, row.beat_at, row.is_expired, row.process_key)
             for row in rows
             if sessions
             and sessions.lacks(
@@ -182,7 +187,8 @@ class PostgresPresence:
     def expire_dropped(self, holder: Holder, held: Sequence[Lease]) -> None:
         """Date the last heartbeats of the holder's other leases back by a lease."""
         values = {
-            "key": key_of(holder.process),
+            "key": holder.key,
+            "sending": self._sending,
             "ids": array(lease.job.id for lease in held),
             "requests": array(lease.request for lease in held),
             "lease": self._lease,

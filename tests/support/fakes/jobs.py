@@ -75,11 +75,17 @@ class FakeJobs(Tables):
         with self.call(writes=False):
             return [
                 Absence(
-                    job_id, row.holder.consumer, row.request, row.beat_at, not self.is_held(row)
+                    job_id,
+                    row.holder.consumer,
+                    row.request,
+                    row.beat_at,
+                    not self.is_held(row),
+                    row.holder.key,
                 )
                 for job_id, row in sorted(self.jobs.items())
                 if job_id in job_ids and _may_expire_early(row) and row.holder and row.request
                 if row.locked_on == self.server_run and row.holder.process in self.absent
+                if not self._recent_recoveries(row)
             ]
 
     def expire(self, absences: Sequence[Absence]) -> None:
@@ -95,6 +101,18 @@ class FakeJobs(Tables):
             for job_id, row in self.jobs.items():
                 if row.holder == holder and job_id not in kept and _may_expire_early(row):
                     self._expire(row)
+
+    def _recent_recoveries(self, row: JobRow) -> int:
+        return sum(self.moment() - at < timedelta(hours=1) for at in row.recoveries)
+
+    def _crashes_often(self, row: JobRow) -> bool:
+        is_repeated = self._recent_recoveries(row) > 1
+        return is_repeated and self.moment() - max(row.recoveries) < 10 * self.limits.lease
+
+    def is_suspect(self, row: JobRow) -> bool:
+        """Return whether the job's next lease is given only on request."""
+        is_lost_again = row.job.state is JobState.RUNNING and self._recent_recoveries(row) > 0
+        return row.job.starts > 0 or is_lost_again or self._crashes_often(row)
 
     def _expire(self, row: JobRow) -> None:
         if self.is_held(row):
@@ -126,7 +144,14 @@ class FakeJobs(Tables):
             return LeaseRefusal(job_id, RefusalReason.UNKNOWN)
         again = (row.request, row.holder) == (request, holder)
         if again and row.job.state is JobState.RUNNING:
-            return Lease(row.job, row.job.fence, holder, request, row.recovered_from)
+            return Lease(
+                row.job,
+                row.job.fence,
+                holder,
+                request,
+                row.recovered_from,
+                self._crashes_often(row),
+            )
         if again and row.job.state is JobState.DEAD:
             return LeaseRefusal(job_id, RefusalReason.EXHAUSTED, row.job.pool)
         why = self._refusal(row, pool)
@@ -136,11 +161,13 @@ class FakeJobs(Tables):
                 state=JobState.QUEUED, error=f"no worker runs jobs of the kind {row.job.kind}"
             )
             row.admitted, row.due_at = False, self.moment() + timedelta(minutes=1)
-        if why is None and 0 < row.job.starts < self.limits.max_starts and not suspects:
+        has_starts = row.job.starts < self.limits.max_starts
+        if why is None and has_starts and self.is_suspect(row) and not suspects:
             why = RefusalReason.SUSPECT
         if why is not None:
             starts = row.job.starts if why is RefusalReason.SUSPECT else 0
-            return LeaseRefusal(job_id, why, row.job.pool, starts)
+            leased_at = row.taken_at.timestamp() if row.taken_at else 0.0
+            return LeaseRefusal(job_id, why, row.job.pool, starts, leased_at)
         return self._lease(row, request, holder)
 
     def _refusal(self, row: JobRow, pool: Pool) -> RefusalReason | None:
@@ -172,7 +199,9 @@ class FakeJobs(Tables):
             return LeaseRefusal(row.job.id, RefusalReason.EXHAUSTED, row.job.pool)
         row.change(fence=fence, state=JobState.RUNNING, starts=starts + 1)
         row.taken_at = self.moment()
-        return Lease(row.job, fence, holder, request, row.recovered_from)
+        if last:
+            row.recoveries += (self.moment(),)
+        return Lease(row.job, fence, holder, request, row.recovered_from, self._crashes_often(row))
 
     def _is_ours(self, lease: Lease, outcome: Outcome) -> bool:
         row = self.jobs.get(lease.job.id)
@@ -217,7 +246,8 @@ class FakeJobs(Tables):
         admitted: list[tuple[int, Pool]] = []
         for pool in Pool:
             due = [r for r in self.jobs.values() if r.job.pool is pool and self._is_due(r)]
-            free = max(self.window - sum(row.admitted for row in due), 0)
+            ready = sum(row.admitted and self._recent_recoveries(row) < 2 for row in due)
+            free = max(self.window - ready, 0)
             waiting = sorted((r.turn, r.job.id) for r in due if not r.admitted)
             for _, job_id in waiting[:free]:
                 self.jobs[job_id].admitted = True

@@ -31,6 +31,7 @@ class State:
     live: dict[int, tuple[Pool, Id]] = field(default_factory=dict)
     dead: list[tuple[Delivery, str]] = field(default_factory=list)
     names: dict[str, tuple[str, float]] = field(default_factory=dict)
+    signs: dict[int, float] = field(default_factory=dict)
     epoch: str | None = None
 
 
@@ -116,6 +117,20 @@ class FakeRedis:
         if self.full:
             raise StreamUnavailable("Redis refused: OOM")
         state.dead.append((delivery, reason))
+
+    # SignsOfLife
+
+    def leave(self, process_key: int, length: timedelta) -> None:
+        with self.step() as state:
+            if self.full:
+                raise StreamUnavailable("Redis refused: OOM")
+            state.signs[process_key] = self.now() + length.total_seconds()
+
+    def missing(self, process_keys: Collection[int]) -> frozenset[int]:
+        with self.step() as state:
+            if self.full:
+                raise StreamUnavailable("Redis refused: OOM")
+            return frozenset(key for key in process_keys if state.signs.get(key, 0) <= self.now())
 
     # StreamMaintenance
 

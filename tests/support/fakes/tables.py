@@ -42,6 +42,7 @@ class JobRow:
     holder: Holder | None = None
     request: str | None = None
     recovered_from: str | None = None
+    recoveries: tuple[datetime, ...] = ()
     start_given_back: bool = False
     beat_at: datetime = ZERO
     progressed_at: datetime | None = None

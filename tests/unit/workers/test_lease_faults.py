@@ -142,7 +142,7 @@ def test_a_worker_runs_one_suspect_at_a_time() -> None:
     assert len(worker.lease(2)) == 1
 
 
-def test_of_suspects_the_one_with_the_fewest_starts_is_first() -> None:
+def test_of_suspects_the_one_that_ran_longest_ago_is_first() -> None:
     """It does not wait until the job that kills the workers is dead."""
     stage = Stage(pages=1)
     request(stage, 2)

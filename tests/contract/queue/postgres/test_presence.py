@@ -140,7 +140,7 @@ def test_a_lease_of_an_earlier_release_is_not_judged_by_its_predecessor(postgres
 
 
 @pytest.mark.parametrize("had_progress", [False, True])
-def test_a_second_crash_is_evidence_only_after_progress(postgres, start, had_progress):
+def test_a_second_crash_is_evidence_only_after_progress_and_an_hour(postgres, start, had_progress):
     anna, bert, job = start(ANNA), start(BERT), postgres.queued()
     first = anna.lease(job)
     if had_progress:
@@ -150,10 +150,24 @@ def test_a_second_crash_is_evidence_only_after_progress(postgres, start, had_pro
     second = bert.lease(job)
     bert.die()
 
+    postgres.run("UPDATE recoveries SET recovered_at = now() - interval '61 minutes'")
     without_progress = absences(postgres, job)
     postgres.write(second)
+    with_both = absences(postgres, job)
+    postgres.run("UPDATE recoveries SET recovered_at = now() - interval '50 minutes'")
 
-    assert (without_progress, len(absences(postgres, job))) == ([], 1)
+    assert (without_progress, len(with_both), absences(postgres, job)) == ([], 1, [])
+
+
+def test_the_lease_of_a_job_that_sends_something_never_ends_early(postgres, start):
+    anna, job = start(), postgres.queued()
+    anna.lease(job)
+    anna.die()
+    presence = PostgresPresence(postgres.engine, LIMITS, sending={WALK})
+
+    presence.expire_dropped(ANNA, [])
+
+    assert (presence.absences([job]), postgres.jobs.actively_held([job])) == ([], {job})
 
 
 def test_a_process_ends_only_the_leases_that_it_took_and_does_not_hold(postgres, start):
