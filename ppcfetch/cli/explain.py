@@ -29,7 +29,7 @@ def explain(what: str, *, as_json: bool) -> None:
     is_number = what.isascii() and what.isdigit()
     subject = JOB.convert(int(what), None, None) if is_number else parse_target(what)
     settings = load_settings()
-    with open_commands(settings) as services:
+    with open_commands(settings, even_if_outdated=True) as services:
         broken = [one for one in services.examine_servers() if one.verdict is Verdict.BAD]
         explanation = explain_job(
             services.reading, services.inspector, settings, subject, broken=broken

@@ -89,7 +89,7 @@ def status(
       2  Settings or arguments are wrong.
     """  # noqa: D301 - click needs the character itself
     settings = load_settings()
-    with open_commands(settings) as services:
+    with open_commands(settings, even_if_outdated=True) as services:
         if ledger:
             rows = [asdict(one) for one in differences(services.read_books)]
             empty = "Rows and messages agree."
@@ -196,7 +196,7 @@ def doctor(*, as_json: bool) -> None:
       2  Settings or arguments are wrong.
     """  # noqa: D301 - click needs the character itself
     settings = load_settings()
-    with open_commands(settings) as services:
+    with open_commands(settings, even_if_outdated=True) as services:
         findings = _examine(services, settings)
         verdicts = {one.check: one.verdict for one in findings}
         is_fit = verdicts.get("schema", Verdict.BAD) is not Verdict.BAD

@@ -45,7 +45,9 @@ def print_troubled_workers(found: Workers, *, err: bool) -> None:
     """Print the workers that are silent, have just died, or have left jobs behind."""
     for worker in found.workers:
         if worker.is_absent:
-            trouble = "is dead, or cut off from the database"
+            trouble = "is dead, or cut off from both servers"
+        elif worker.is_cut_off:
+            trouble = "is cut off from the database"
         elif worker.state == "silent" and worker.heartbeat_age:
             trouble = f"is silent, last heartbeat {duration(worker.heartbeat_age)} ago"
         elif worker.state == "gone" and worker.jobs:
@@ -54,7 +56,7 @@ def print_troubled_workers(found: Workers, *, err: bool) -> None:
             continue
         place = f" ({worker.process})" if worker.process else ""
         left = "its jobs wait for another worker:" if worker.jobs else "it holds no job"
-        if worker.jobs and worker.state == "silent":
+        if worker.jobs and worker.state != "gone":
             left = "it keeps these jobs until their leases expire:"
         click.secho(printable(f"Worker {worker.name}{place} {trouble}; {left}"), bold=True, err=err)
         for job in worker.jobs:
@@ -64,6 +66,8 @@ def print_troubled_workers(found: Workers, *, err: bool) -> None:
 
 def _describe_worker(worker: Worker) -> str:
     parts: list[str] = [worker.state]
+    if worker.is_cut_off:
+        parts.append("cut off from the database")
     if worker.threads:
         parts.append(f"{len(worker.jobs)} of {worker.threads} threads in use")
     if worker.heartbeat_age is not None:
@@ -83,6 +87,7 @@ def _worker_fields(worker: Worker, found: Workers) -> dict[str, object]:
     return {
         "name": worker.name,
         "state": worker.state,
+        "cut_off": worker.is_cut_off,
         "process": worker.process,
         "threads": worker.threads,
         "busy_threads": len(worker.jobs),

@@ -72,7 +72,8 @@ def findings_of_queue(
 
 def _is_alive(pool: PoolState, patience: timedelta) -> bool:
     """Return whether Redis or the database has recently heard from a worker."""
-    return bool(pool.workers) or (pool.last_beat is not None and pool.last_beat <= patience)
+    is_renewed = pool.last_beat is not None and pool.last_beat <= patience
+    return bool(pool.workers) or (is_renewed and not pool.has_dead_worker)
 
 
 def _workers(facts: PoolState, patience: timedelta) -> Finding:
@@ -144,6 +145,9 @@ def finding_of_recovery(workers: Sequence[Worker], lease: timedelta) -> Finding:
         for evidence, outcome in outcomes.items()
         if (names := [worker.name for worker in running if worker.evidence == evidence])
     ]
+    if cut_off := ", ".join(worker.name for worker in running if worker.is_cut_off):
+        found = f"alive, but cut off from the database: {cut_off}; jobs there wait for {wait}"
+        return warn("recovery", found, "check the proxy or network between worker and database")
     return good("recovery", "; ".join(parts) or "not known until a worker runs")
 
 

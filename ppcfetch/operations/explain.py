@@ -26,6 +26,7 @@ from ppcfetch.operations.rate_limits import describe_rate
 from ppcfetch.operations.servers import Finding
 from ppcfetch.operations.stream_inspector import MessageLocation, RedisInspector
 from ppcfetch.operations.sweeper import failed_chores
+from ppcfetch.operations.worker_liveness import Liveness, read_liveness
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 from ppcfetch.queue.lease import Limits
@@ -98,6 +99,8 @@ class Situation:
     rest: timedelta = NOTHING
     """For how long nothing may be requested from the archive."""
     needs_permit: bool = False
+    is_holder_dead: bool = False
+    is_holder_cut_off: bool = False
 
     @property
     def beat(self) -> datetime:
@@ -199,13 +202,18 @@ def _explain_rows(
     ]
     with suppress(StreamUnavailable):
         owners, rest = inspector.owners(), inspector.resting(settings.egresses)
+        liveness = read_liveness(engine, inspector) if owners else Liveness()
+        dead = dict(owners.items() & liveness.dead)
+        cut_off = dict(owners.items() & liveness.cut_off)
         situations = [
             replace(
                 it,
-                workers=sum(Keys.pool_of(name) is it.job.pool for name in owners),
+                workers=sum(Keys.pool_of(name) is it.job.pool for name in owners.keys() - dead),
                 message=inspector.where(it.job.id),
                 owner=owners.get(it.job.holder or ""),
                 rest=rest,
+                is_holder_dead=it.job.holder in dead,
+                is_holder_cut_off=it.job.holder in cut_off,
             )
             for it in situations
         ]
@@ -382,7 +390,16 @@ def _while_leased(it: Situation) -> Iterator[Reason]:
     """Yield what is unusual about a lease that has not expired."""
     limits, silence = it.limits, it.now - it.beat
     expiry = f"its lease expires at {moment(it.beat + limits.lease)}; then another worker continues"
-    if it.workers is not None and it.owner is None:
+    if it.is_holder_dead:
+        yield from _obstacles(it)
+        end = moment(it.beat + limits.lease)
+        then = f"another worker continues, at the latest when its lease expires at {end}"
+        yield f"the worker {it.job.holder} is dead, or cut off from both servers", then
+        return
+    if it.is_holder_cut_off:
+        why = f"the worker {it.job.holder} is cut off from the database"
+        yield why, f"unless the worker reconnects, {expiry}"
+    elif it.workers is not None and it.owner is None:
         yield f"no process uses the consumer name {it.job.holder}", expiry
     elif silence > 2 * limits.renew:
         yield f"no heartbeat for {duration(silence)}", f"without one, {expiry}"

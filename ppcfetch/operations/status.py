@@ -15,6 +15,7 @@ from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.planned_waiting import waits_as_planned
 from ppcfetch.operations.stream_inspector import PoolCounts, RedisInspector
+from ppcfetch.operations.worker_liveness import read_liveness
 from ppcfetch.pool import Pool
 from ppcfetch.queue.pause import Pause
 from ppcfetch.queue.postgres.pauses import PostgresPauses
@@ -123,7 +124,7 @@ class PoolState:
     """How long ago the running job was renewed that was renewed first."""
     longest_lease: timedelta | None = None
     workers: int | None = None
-    """Processes that use a consumer name; None, like messages, while Redis is unavailable."""
+    """Living processes with a consumer name; None, like messages, while Redis is unavailable."""
     processes: tuple[str, ...] | None = None
     """Host, process ID and release of each."""
     messages: PoolCounts | None = None
@@ -132,6 +133,8 @@ class PoolState:
     """The rate limit, a rest or the daily budget holds its workers back."""
     recovered: int = 0
     """Jobs taken over from a dead or silent worker in the last 24 hours."""
+    has_dead_worker: bool = False
+    """A process has died so lately that its name is still taken."""
 
     @property
     def ledger_difference(self) -> int | None:
@@ -160,12 +163,15 @@ def pool_states(
         for pool, row in zip(Pool, rows, strict=True)
     ]
     with suppress(StreamUnavailable):
-        owners = inspector.owners()
+        named = inspector.owners().items()
+        dead = dict(named & read_liveness(engine, inspector).dead) if named else {}
+        owners = {name: place for name, place in named if name not in dead}
         workers = Counter(map(Keys.pool_of, owners))
         return [
             replace(
                 state,
                 workers=workers[state.pool],
+                has_dead_worker=state.pool in map(Keys.pool_of, dead),
                 processes=tuple(
                     place for name, place in owners.items() if Keys.pool_of(name) == state.pool
                 ),

@@ -14,6 +14,7 @@ from ppcfetch.infrastructure.redis.keys import GROUP, PICTURES, SCRIPTS, Keys
 from ppcfetch.infrastructure.redis.scripts import RATE_LIMIT, STREAM, Scripts
 from ppcfetch.pool import Pool
 from ppcfetch.queue.redis.consumers import ABSENT, consumers_of, place_of
+from ppcfetch.queue.redis.signs_of_life import RedisSignsOfLife
 
 KEYS_A_STEP = 1000
 MAX_COUNTED = 1000
@@ -61,6 +62,7 @@ class RedisInspector:
     """Reads the streams through one client. Raises: StreamUnavailable, from every method."""
 
     def __init__(self, client: Redis, keys: Keys) -> None:
+        self.signs_of_life = RedisSignsOfLife(client, keys)
         self._client = client
         self._scripts = Scripts(client, STREAM)
         self._rate_limit = Scripts(client, RATE_LIMIT)

@@ -1,17 +1,19 @@
 """What short commands are made of."""
 
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass
 from datetime import timedelta
 from functools import partial
 
 from ppcfetch.accounts.users import Users
 from ppcfetch.catalogue.reader import Catalogue
+from ppcfetch.errors import DatabaseUnavailable, ReleaseOutdated
 from ppcfetch.fetching.refresh.postgres.bulk_request import PostgresImports
 from ppcfetch.fetching.refresh.postgres.fetches import PostgresFetches
 from ppcfetch.infrastructure.audit import PostgresAudit
 from ppcfetch.infrastructure.database.engine import Engine
+from ppcfetch.infrastructure.database.releases import why_outdated
 from ppcfetch.infrastructure.redis.connections import Connections
 from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.alarms import Alarms
@@ -61,14 +63,25 @@ class CommandServices:
 
 
 @contextmanager
-def open_commands(settings: Settings) -> Iterator[CommandServices]:
-    """Yield the services and close them at the end. Connections are made on first use."""
+def open_commands(
+    settings: Settings, *, even_if_outdated: bool = False
+) -> Iterator[CommandServices]:
+    """Yield the services and close them at the end. A server that is away fails only their use.
+
+    Raises: ReleaseOutdated if the schema needs a newer release, except for commands that diagnose.
+    """
     addresses = find_addresses(settings)
     with ExitStack() as stack:
         open_pool = partial(open_engine, stack, addresses.database, "ppcfetch command", size=2)
         reading, writing = open_pool(read_only=True), open_pool()
         clients = open_redis(stack, addresses.redis, patience=PATIENCE)
-        yield command_services(settings, reading, writing, clients)
+        services, reason = command_services(settings, reading, writing, clients), ""
+        if not even_if_outdated:
+            with suppress(DatabaseUnavailable):
+                reason = services.catalogue.read(why_outdated)
+        if reason:
+            raise ReleaseOutdated(reason)
+        yield services
 
 
 def command_services(

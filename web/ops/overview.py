@@ -31,6 +31,7 @@ RECENT_ACTIONS = 5
 PAGES_OF_ALARMS = {
     "stuck": (_("See the jobs"), "ops.list_jobs"),
     "pending": (_("See the workers"), "ops.list_workers"),
+    "crash_loop": (_("See the workers"), "ops.list_workers"),
     "jobs_die": (_("Review dead jobs"), "ops.list_dead"),
 }
 """By the beginning of an alarm's name."""

@@ -28,6 +28,7 @@ from ppcfetch.operations.alarms.lifecycle import MIXED_RELEASES, Alarm, Alarms
 from ppcfetch.operations.alarms.people import failing_mail, stopped_watches
 from ppcfetch.operations.alarms.problem import Cause, Problem, hourly_while_well
 from ppcfetch.operations.alarms.queue import (
+    crash_loop,
     differing_ledger,
     dying_jobs,
     failing_chores,
@@ -74,6 +75,7 @@ def causes(  # noqa: PLR0913 - all but two are named
         differing_ledger, engine, Ledger(partial(read_books, engine, redis)), lease
     )
     found["sweep_fails"] = partial(failing_chores, engine)
+    found["crash_loop"] = partial(crash_loop, engine)
     found["jobs_die"] = partial(dying_jobs, engine)
     found["mail_fails"] = partial(failing_mail, engine)
     found["backup_fails"] = partial(failing_backup, engine, backup_overdue, lease)

@@ -59,6 +59,17 @@ WHERE id = ANY(CAST(:ids AS bigint[])) AND state = 'running'
     AND beat_at > clock_timestamp() - CAST(:lease AS interval)
 """)
 
+_RECOVERED_OFTEN = text("""
+SELECT id, kind, subject, times, count(*) OVER () AS total
+FROM (
+    SELECT job_id AS id, count(*) AS times FROM recoveries
+    WHERE pool = ANY(CAST(:pools AS text[])) AND recovered_at > now() - interval '1 hour'
+    GROUP BY job_id HAVING count(*) > 1
+) recovered JOIN jobs USING (id)
+WHERE state IN ('queued', 'running')
+ORDER BY times DESC, id LIMIT 3
+""")
+
 _DEAD = text("""
 SELECT count(*) AS jobs, left(mode() WITHIN GROUP (ORDER BY error), 200) AS error FROM jobs
 WHERE state = 'dead' AND discarded_at IS NULL
@@ -172,4 +183,20 @@ def dying_jobs(engine: Engine) -> Problem | None:
     return Problem(
         f"jobs that died within the last hour: {dead.jobs:,}, most of them with: {dead.error};"
         " see ppcfetch dead list"
+    )
+
+
+def crash_loop(engine: Engine) -> Problem | None:
+    """Report unfinished jobs that have lost several workers; one crash costs each job only one."""
+    with translated(), engine.connect() as connection:
+        jobs = connection.execute(_RECOVERED_OFTEN, {"pools": list(map(str, Pool))}).all()
+    if not jobs:
+        return None
+    listed = [f"job {job.id} ({job.kind} {job.subject}) {job.times:,} times" for job in jobs]
+    if others := jobs[0].total - len(jobs):
+        listed.append(f"and {others:,} more")
+    return Problem(
+        f"jobs keep losing their workers, and were recovered within an hour: {', '.join(listed)};"
+        " look for crashes or a lack of memory in the workers' logs, and if a job is the cause,"
+        f" stop it: ppcfetch cancel {jobs[0].id}"
     )

@@ -29,13 +29,14 @@ _RESUME = text("DELETE FROM pauses WHERE pool = :pool")
 
 _END_EXPIRED = text("DELETE FROM pauses WHERE ends_at <= now() RETURNING pool, paused_by")
 
+# `db go-live` names a backup as its target if it ends a drill, which has held both pools.
 _WAS_PAUSED = text("""
 SELECT EXISTS (
     SELECT FROM pauses
     WHERE pool = :pool AND (ends_at IS NULL OR ends_at > now() - CAST(:within AS interval))
 ) OR EXISTS (
     SELECT FROM audit
-    WHERE target = :target AND action = 'resume'
+    WHERE (target = :target AND action = 'resume' OR action = 'go live' AND target <> 'database')
         AND at BETWEEN now() - CAST(:within AS interval) AND clock_timestamp()
 )
 """)
@@ -65,7 +66,7 @@ class PostgresPauses:
             return read_pause(connection, pool)
 
     def was_paused(self, pool: Pool, within: timedelta) -> bool:
-        """Return whether a pool is paused, or was until at most so long ago."""
+        """Return whether a pool is paused, or was paused or in a drill at most so long ago."""
         values = {"pool": str(pool), "target": pool_target(pool), "within": within}
         with translated(), self._engine.begin() as connection:
             return bool(connection.scalar(_WAS_PAUSED, values))

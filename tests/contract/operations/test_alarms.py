@@ -3,7 +3,7 @@
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
 
@@ -17,6 +17,7 @@ from ppcfetch.archive.egress import DIRECT
 from ppcfetch.errors import StreamUnavailable, WaitReason
 from ppcfetch.infrastructure.audit import Action, OperatorAction
 from ppcfetch.infrastructure.database.engine import NO_ROOM, make_engine
+from ppcfetch.infrastructure.database.restored import go_live, note_restore
 from ppcfetch.infrastructure.redis.keys import GROUP, Keys
 from ppcfetch.operations.alarms import Alarms, Cause, Problem, causes
 from ppcfetch.operations.alarms.lifecycle import POSTING_TURN
@@ -32,6 +33,7 @@ from ppcfetch.queue.postgres.sweep import take_turn
 from ppcfetch.queue.redis.stream import FIELD, encode
 from tests.contract.cli.commands_rig import Commands
 from tests.contract.database_rig import LEASE, MOMENT, RealRig
+from tests.contract.queue.postgres.test_crash_loops import crash
 from tests.support.source import ROOT
 
 STREAM = Keys().stream(Pool.INTERACTIVE)
@@ -176,6 +178,39 @@ def test_a_pool_whose_jobs_wait_while_nothing_is_saved(commands: Commands) -> No
 
     assert (list(before), after) == (["stuck_interactive"], {})
     assert "saved nothing for 90 seconds" in before["stuck_interactive"]
+
+
+def test_jobs_that_waited_through_a_drill_get_time_to_start(commands: Commands) -> None:
+    rig = commands.database
+    commands.start_worker()
+    rig.queued()
+    rig.passes(LEASE * 5)
+    with rig.engine.begin() as connection:
+        record = OperatorAction("ann", Action.RESTORE_DRILL).record
+        note_restore(connection, datetime.now(UTC), record, as_drill=True)
+        go_live(connection, OperatorAction("ann", Action.GO_LIVE).record)
+
+    at_once = problems(commands)
+    rig.passes(LEASE * STANDSTILL_LEASES + MOMENT)
+
+    assert (at_once, list(problems(commands))) == ({}, ["stuck_interactive"])
+
+
+def test_jobs_that_are_recovered_again_and_again(commands: Commands) -> None:
+    rig = commands.database
+    jobs = [rig.queued(f"{name}.example") for name in "abcde"]
+    crash(rig, *jobs, times=2)
+    recovered_once = problems(commands)
+    crash(rig, *jobs)
+    crash(rig, jobs[-1])
+    commands.run("cancel", str(jobs[0]))
+    message = problems(commands)["crash_loop"]
+    rig.passes(timedelta(hours=1))
+
+    assert "crash_loop" not in recovered_once | problems(commands)
+    assert "job 5 (walk e.example) 3 times, job 2 (walk b.example) 2 times, job 3" in message
+    assert "and 1 more;" in message
+    assert message.endswith("ppcfetch cancel 5")
 
 
 def test_a_restart_between_two_jobs_is_no_standstill(commands: Commands) -> None:

@@ -148,3 +148,14 @@ def test_an_outdated_site_neither_sends_nor_deletes_mail_about_accounts(commands
     database.run(NEEDS_0_9)
     queue.work(sent.append, "http://localhost")
     assert (len(sent), database.run("SELECT attempts FROM account_mail")) == (1, [])
+
+
+@pytest.mark.parametrize("command", [("import", "-"), ("fetch", "oak.example")])
+def test_commands_of_an_outdated_release_queue_nothing(commands, command):
+    commands.database.run(NEEDS_A_LATER_RELEASE)
+
+    result = commands.run(*command, content=b"oak.example")
+
+    assert result.exit_code == 1
+    assert "needs release 99.0.0" in str(result.exception)
+    assert commands.database.run("SELECT id FROM jobs") == []
