@@ -1,7 +1,8 @@
 """Run a message's job: find out what is new, write it down, send it, and note that it was sent.
 
 What a message says is stored before it is sent, and sent again under the same ID while the
-receiver does not answer. A reader gets it twice only if the process dies after sending it.
+receiver does not answer. A reader gets it twice only if its arrival is never stored, as when the
+receiver's reply is lost, or the process dies or loses its lease after sending it.
 """
 
 import secrets
