@@ -312,7 +312,7 @@ make_server() {
     restore_backup
     update_running_site
     set_up_https
-    step "Your source, account and mail"
+    step "Your source, country, account and mail"
     ppcfetch setup || fail "The server is not finished: run this again."
     start_services
     cat <<END

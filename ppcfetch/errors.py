@@ -178,6 +178,10 @@ class NotOffered(Permanent):
     """The chosen source lacks the feature that was asked for; nothing was sent."""
 
 
+class ControlHasNoAds(Permanent):
+    """The control domain has ads, but none in the only country, so "no ads" cannot be confirmed."""
+
+
 class ArchiveRejected(Permanent):
     """The archive says that our request is wrong."""
 

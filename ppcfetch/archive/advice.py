@@ -25,6 +25,10 @@ class Advice(StrEnum):
     USED_UP = "buy more searches, or wait if the plan renews"
     HOURLY = "wait for up to an hour, and see whether other programs use the same key"
     UNREACHED = "if this lasts, check this machine's network, and PPCFETCH_SOURCE_URL if it is set"
+    CONTROL = (
+        "set PPCFETCH_ARCHIVE_CONTROL_DOMAIN to a large advertiser in that country and restart any"
+        " workers, or try again later if it already is one"
+    )
     UNAVAILABLE = f"wait, and if this lasts, update ppcfetch or {_RECORD}"
     UNREADABLE = f"update ppcfetch, or {_RECORD}"
 
@@ -40,6 +44,7 @@ _WORDS_OF_ERRORS = {
         r"|answers with a web page|answers with error \S+ status 8\b)"
     ),
     Advice.PROXY: "the proxy (refuses us|gives no connection)",
+    Advice.CONTROL: r"the control domain \S+ has no ads",
     Advice.KEY: "does not accept the key",
     Advice.USED_UP: "has no searches left",
     Advice.HOURLY: "the hourly limit at",

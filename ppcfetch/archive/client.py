@@ -2,6 +2,7 @@
 
 import time
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from types import TracebackType
@@ -12,6 +13,7 @@ from ppcfetch.archive.ad import Advertiser, ArchivePage, Query, TotalRange
 from ppcfetch.archive.control_query import Control
 from ppcfetch.archive.details import AdDetails
 from ppcfetch.archive.egress import DIRECT, Proxy
+from ppcfetch.archive.only_country import why_no_look_up
 from ppcfetch.archive.suggestions import Suggestions
 from ppcfetch.archive.transport import Request, Transport
 from ppcfetch.archive.wire.answer import EmptyBody
@@ -21,7 +23,14 @@ from ppcfetch.archive.wire.page import PATH, read_page, request_body, says_nothi
 from ppcfetch.archive.wire.question import Answer, Question
 from ppcfetch.archive.wire.refusal import refuse
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.errors import ArchiveChanged, ArchiveUnavailable, ConfigurationError, PreviewGone
+from ppcfetch.errors import (
+    ArchiveChanged,
+    ArchiveUnavailable,
+    ConfigurationError,
+    ControlHasNoAds,
+    NotOffered,
+    PreviewGone,
+)
 from ppcfetch.infrastructure.clock import Clock
 from ppcfetch.words import _
 
@@ -57,6 +66,7 @@ class ArchiveClient:
         is_on_trial: Callable[[str], bool] = lambda _via: False,
         clock: Clock | None = None,
         rest_after_change: timedelta | None = None,
+        only_country: str | None = None,
     ) -> None:
         """Prepare an egress for each proxy, or a direct one if there are none.
 
@@ -69,7 +79,9 @@ class ArchiveClient:
             rest_after_change: if given, the control query follows a page that we do not understand.
                 If it fails as well, the domain is not to blame: the archive counts as unavailable
                 for this long.
+            only_country: the ISO code that every search for ads carries.
         """
+        self.only_country = only_country
         self._address = checked_address(address)
         self._egresses = {
             proxy.name if proxy else DIRECT: Route(
@@ -91,8 +103,13 @@ class ArchiveClient:
         `{}` can mean "no ads" or a silent block, so it is believed only if the control query finds
         ads over the same egress. An empty body can also be an accident: it must come twice.
 
-        Raises: the errors that the protocol `Archive` lists.
+        Raises: the errors that the protocol `Archive` lists; with an only country, also
+        ControlHasNoAds, and NotOffered for a query in another one.
         """
+        if country := self.only_country:
+            if reason := why_no_look_up(country, query.region or country):
+                raise NotOffered(reason)
+            query = replace(query, region=country)
         egress, by = self._begin(via)
         try:
             return self._believable_page(egress, query, cursor, by)
@@ -115,7 +132,7 @@ class ArchiveClient:
                 found = ArchivePage((), None, None)
         if not says_nothing(found):
             return found
-        self._confirm(egress, by, afresh=query.expects_ads)
+        self._confirm_no_ads(egress, by, afresh=query.expects_ads)
         return found if cursor is not None else replace(found, total=TotalRange(0, 0))
 
     def details(self, advertiser_id: str, creative_id: str, *, via: str | None = None) -> AdDetails:
@@ -200,6 +217,11 @@ class ArchiveClient:
         return egress, by
 
     def _confirm(self, egress: Route, by: float, *, afresh: bool = False) -> None:
+        """Rule out a silent block, for which the control domain's ads in any country will do."""
+        with suppress(ControlHasNoAds):
+            self._confirm_no_ads(egress, by, afresh=afresh)
+
+    def _confirm_no_ads(self, egress: Route, by: float, *, afresh: bool) -> None:
         def search(query: Query, until: float) -> ArchivePage:
             self._on_extra(egress.name)
             # Ads for any domain show that the archive answers, so none is left out.
@@ -208,7 +230,7 @@ class ArchiveClient:
         if afresh:
             egress.control.forget()
         try:
-            egress.control.confirm(search, by=by)
+            egress.control.confirm(search, by=by, country=self.only_country)
         except ArchiveChanged as change:
             if self._rest_after_change is None:
                 raise

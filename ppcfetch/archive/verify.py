@@ -25,6 +25,7 @@ from ppcfetch.archive.wire.page import PAGE_SIZE
 from ppcfetch.days import RECORDS_BEGIN, archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import (
+    ControlHasNoAds,
     NotYet,
     Permanent,
     PpcFetchError,
@@ -80,6 +81,8 @@ class Session:
     """What ended the verification early, such as a block. It says nothing about the answers."""
     last_lane: Lane = Lane.SEARCHES
     """The kind of the latest request."""
+    control_problem: ControlHasNoAds | None = None
+    """Why the checks left out the only country. It is no sign that the archive has changed."""
 
     def ask(self, lane: Lane, request: Callable[..., T], *arguments: object) -> T:
         """Return the answer to a request, which gets its egress as `via`."""
@@ -132,14 +135,18 @@ def answers_as_expected(session: Session) -> bool:
     """Return whether one answer can be read. An archive that is silent has not changed."""
     try:
         return bool(session.search(Query(session.domain)).ads)
-    except Permanent:
-        return False
+    except Permanent as error:
+        return isinstance(error, ControlHasNoAds)
     except Retryable as silent:
         return not isinstance(silent, NotYet)
 
 
 def _answer(session: Session) -> Verdict:
-    session.first = session.search(Query(session.domain))
+    try:
+        session.first = session.search(Query(session.domain))
+    except ControlHasNoAds as problem:
+        session.control_problem, session.archive.only_country = problem, None
+        session.first = session.search(Query(session.domain))
     return bool(session.ads), f"{len(session.ads)} ads"
 
 
@@ -252,6 +259,8 @@ def _nothing(session: Session) -> Verdict:
 
 
 def _placement(placement: str, session: Session) -> Verdict:
+    if placement == COUNTRY and (session.archive.only_country or session.control_problem):
+        return None, "no other country is looked up"
     page = session.search(search_in(session.domain, placement))
     if not page.ads:
         return False, "no ads"

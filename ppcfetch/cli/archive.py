@@ -105,11 +105,10 @@ def probe(domain: str, cursor: str | None) -> None:
     from ppcfetch.settings import load_settings
     from ppcfetch.wiring.addresses import find_source
     from ppcfetch.wiring.connections import open_client
-    from ppcfetch.wiring.drill import refuse_in_drill
+    from ppcfetch.wiring.drill import settings_for_searches
 
     print_unknown_settings()
-    query, settings = Query(parse_target(domain)), load_settings()
-    refuse_in_drill(settings)
+    query, settings = Query(parse_target(domain)), settings_for_searches(load_settings())
     with ExitStack() as stack:
         address = find_source(settings).address
         page = open_client(stack, settings, address).page(query, cursor)

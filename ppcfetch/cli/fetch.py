@@ -7,7 +7,9 @@ from functools import partial
 
 import click
 
-from ppcfetch.archive.postgres.origin import read_origin
+from ppcfetch.archive.only_country import country_note
+from ppcfetch.archive.postgres.country import country_of_checks
+from ppcfetch.archive.postgres.origin import read_origin, require_same_country
 from ppcfetch.archive.postgres.quota import read_quota
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.catalogue.views import DomainPage, DomainSummary
@@ -66,6 +68,7 @@ def fetch(
         gives_consent=read_all or None,
     )
     with open_commands(settings) as services:
+        _print_country(services.catalogue, settings.only_country)
         _print_price(services.catalogue, request)
         try:
             result = request_refresh(
@@ -101,6 +104,14 @@ def fetch(
         state = services.catalogue.state(name)
     _print_ended(ended, summary, state, as_json=as_json)
     sys.exit(ended.state is not FetchState.DONE or state.is_unknown_advertiser)
+
+
+def _print_country(catalogue: Catalogue, setting: str | None) -> None:
+    """Name the only country, if any. Raises: ConfigurationError if the setting is another."""
+    country = catalogue.read(country_of_checks, setting)
+    require_same_country(country, setting or country)
+    if country:
+        click.echo(country_note(country), err=True)
 
 
 def _print_price(catalogue: Catalogue, request: Request) -> None:

@@ -18,15 +18,14 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import PpcFetchError
 from ppcfetch.fetching.walk.dry_run import dry_run
 from ppcfetch.settings import load_settings
-from ppcfetch.wiring.drill import refuse_in_drill
+from ppcfetch.wiring.drill import settings_for_searches
 from ppcfetch.wiring.verification import open_session
 from ppcfetch.words import plural
 
 
 def record_check(domain: DomainName, file: Path, max_requests: int) -> None:
     """Check a domain without storing ads, and write the recording, also after Ctrl-C."""
-    settings = load_settings()
-    refuse_in_drill(settings)
+    settings = settings_for_searches(load_settings())
     journal = Journal(max_requests)
     end: BaseException | None = None
     # The file is opened first, so that a wrong path costs no search.

@@ -19,15 +19,14 @@ from ppcfetch.errors import (
 from ppcfetch.operations.verification import store_verification
 from ppcfetch.settings import Settings, load_settings
 from ppcfetch.wiring.commands import open_commands
-from ppcfetch.wiring.drill import refuse_in_drill
+from ppcfetch.wiring.drill import settings_for_searches
 from ppcfetch.wiring.verification import open_session
 
 
 def verify_archive(folder: Path | None, *, as_json: bool) -> bool:
     """Print whether the archive answers as expected, store the result, and return it."""
     print_unknown_settings()
-    settings = load_settings()
-    refuse_in_drill(settings)
+    settings = settings_for_searches(load_settings())
     journal = Journal()
     with open_session(settings, journal) as session:
         checks = verify(session)
@@ -48,13 +47,16 @@ def verify_archive(folder: Path | None, *, as_json: bool) -> bool:
     # A verification that was cut short must not end an alarm about the rest.
     if not (session.refusal and is_as_expected):
         _store(settings, session.source, checks)
-    return is_as_expected and not session.refusal
+    return is_as_expected and not (session.refusal or session.control_problem)
 
 
 def _explain(session: Session, checks: Sequence[Check]) -> Iterator[str]:
     """Yield why the verification has stopped, and the advice for each cause of a failure."""
     failed = [check.found for check in checks if check.holds is False]
     advised = [advice_for(found) or Advice.UNREADABLE for found in failed]
+    if session.control_problem:
+        yield f"Verified in all countries, because {session.control_problem}."
+        advised.append(Advice.CONTROL)
     if session.refusal:
         yield f"Stopped: {session.refusal}. This is no sign that the archive has changed."
     if advice := advice_for(session.refusal, of_previews=session.last_lane.is_preview):

@@ -9,6 +9,8 @@ from typing import Any
 
 from sqlalchemy import Connection, Engine, Row, text
 
+from ppcfetch.archive.only_country import allowed_placements
+from ppcfetch.archive.postgres.country import read_only_country
 from ppcfetch.catalogue.pages.ad import DETAILS_FAILURE
 from ppcfetch.content.line import LANES, join_line, take_next
 from ppcfetch.content.placements import most_pages, unknown_placements
@@ -195,6 +197,8 @@ def queue_content(
     if _line_up(connection, domain, previews).due:
         queue_next(connection)
     advertiser_id = DomainName(domain).advertiser_id
+    if placements:
+        placements = allowed_placements(read_only_country(connection), placements)
     needs_searches = with_countries or placements or advertiser_id
     if needs_searches and connection.scalar(_IS_PARTLY_READ, {"domain": domain}):
         return  # Previews are free, but the rest costs searches that nobody has agreed to.

@@ -53,7 +53,9 @@ SELECT has_jobs AS stuck_interactive, has_jobs AS stuck_bulk, has_jobs AS ledger
     has_other_release AS mixed_releases, has_other_release AS outdated_release,
     (SELECT value FROM facts WHERE name = 'kind of ads') IS DISTINCT FROM (
         SELECT CAST(value AS json) ->> 'kind' FROM facts WHERE name = 'source of workers'
-    ) AS wrong_source
+    ) OR coalesce((
+        SELECT CAST(value AS json) ->> 'only_country' FROM facts WHERE name = 'source of workers'
+    ) <> coalesce((SELECT value FROM facts WHERE name = 'only country'), ''), false) AS wrong_source
 FROM (
     SELECT EXISTS (SELECT FROM jobs WHERE state IN ('queued', 'running')) AS has_jobs,
         EXISTS (SELECT FROM quota) AS has_plan, {MAY_HAVE_OTHER_RELEASE} AS has_other_release

@@ -24,6 +24,7 @@ from pydantic_settings import BaseSettings, SettingsConfigDict
 
 from ppcfetch.accounts.registration import Registration
 from ppcfetch.archive.egress import Proxy, egress_names, parse_proxies
+from ppcfetch.archive.only_country import country_phrase, parse_only_country
 from ppcfetch.archive.placements import parse_countries, parse_platform
 from ppcfetch.archive.sources import EMULATOR, GOOGLE, SOURCES
 from ppcfetch.errors import ConfigurationError
@@ -250,6 +251,7 @@ class Settings(BaseSettings):
         Annotated[str, _url("https://", "http://", example="https://archive.example")] | None
     ) = None
     archive_emulated: bool | None = Field(default=None, examples=[True])
+    only_country: Annotated[str, AfterValidator(parse_only_country)] | None = None
     archive_control_domain: str = "google.com"
     archive_requests_per_second: float | None = Field(default=None, gt=0, le=10_000, examples=[1])
     requests_per_day: int | None = Field(default=None, ge=10, le=10**9, examples=[5000])
@@ -357,6 +359,20 @@ class Settings(BaseSettings):
             raise ValueError(
                 f"{PREFIX}SOURCE is the emulator, but the address is Google's: unset"
                 f" {PREFIX}{'SOURCE' if self.source_url else 'ARCHIVE'}_URL"
+            )
+        return self
+
+    @model_validator(mode="after")
+    def _can_search_only_country(self) -> Self:
+        code, source = self.only_country, SOURCES[self.source or EMULATOR.name]
+        if code and not source.can_search(code):
+            raise ValueError(
+                f"{PREFIX}ONLY_COUNTRY: {source.title} cannot search in {country_phrase(code)}"
+            )
+        if code and set(self.country_codes) - {code}:
+            raise ValueError(
+                f"{PREFIX}ONLY_COUNTRY allows no look-up of other countries:"
+                f" unset {PREFIX}COUNTRIES"
             )
         return self
 

@@ -83,11 +83,17 @@ def find_source(settings: Settings) -> Source:
         is_elsewhere = host is not None and host != urlsplit(PUBLIC_ARCHIVE).hostname
         said = settings.archive_emulated
         if not (is_elsewhere if said is None else said):
-            return replace(GOOGLE, address=address)
+            return replace(GOOGLE, address=address, only_country=settings.only_country)
         name = EMULATOR.name
     invented = SOURCES[name].is_invented or bool(settings.source and settings.says_invented)
     previews = address if invented or is_loopback(host or "") else None
-    return replace(SOURCES[name], address=address, is_invented=invented, preview_address=previews)
+    return replace(
+        SOURCES[name],
+        address=address,
+        is_invented=invented,
+        preview_address=previews,
+        only_country=settings.only_country,
+    )
 
 
 def is_invented(settings: Settings) -> bool:

@@ -94,6 +94,7 @@ def open_client(
         _client_for(settings, archive, pay),
         proxies=settings.ways,
         control=control,
+        only_country=settings.only_country,
         connect=connect,
         clock=clock,
     )

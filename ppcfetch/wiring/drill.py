@@ -10,7 +10,8 @@ from collections.abc import Callable
 from contextlib import suppress
 from datetime import timedelta
 
-from ppcfetch.archive.postgres.origin import Origin, read_origin
+from ppcfetch.archive.postgres.country import country_of_checks
+from ppcfetch.archive.postgres.origin import Origin, read_origin, require_same_country
 from ppcfetch.errors import NotAllowedNow, PpcFetchError
 from ppcfetch.infrastructure.database.engine import Engine, maintenance_engine, translated
 from ppcfetch.infrastructure.database.restored import is_drill
@@ -26,11 +27,26 @@ def refuse_in_drill(settings: Settings) -> None:
 
     Such commands need no database, so a database that is missing, empty or down stops nothing.
     """
+    _read_unless_drill(settings)
+
+
+def settings_for_searches(settings: Settings) -> Settings:
+    """Return a command's settings with the country of its database, if there is one to read.
+
+    Raises: NotAllowedNow in a drill; ConfigurationError if the settings name another country.
+    """
+    country = _read_unless_drill(settings)
+    require_same_country(country, settings.only_country or country)
+    return settings.model_copy(update={"only_country": country})
+
+
+def _read_unless_drill(settings: Settings) -> str | None:
+    """Return the country that checks would search in. Raises: NotAllowedNow in a drill."""
     from ppcfetch.wiring.local_stack import running_database  # noqa: PLC0415 - only for commands
 
+    origin, country = Origin(), settings.only_country
     if settings.database_url is None and not (settings.data_dir / "postgres").is_dir():
-        return
-    origin = Origin()
+        return country
     with (
         suppress(PpcFetchError),
         running_database(settings) as url,
@@ -38,8 +54,10 @@ def refuse_in_drill(settings: Settings) -> None:
         maintenance_engine(url, silence=_SILENCE).connect() as connection,
     ):
         origin = read_origin(connection)
+        country = country_of_checks(connection, country)
     if origin.drill:
         raise NotAllowedNow(origin.warning)
+    return country
 
 
 def watch_database(

@@ -1,15 +1,19 @@
 """What a start does about its source: the database learns which it is, or refuses it."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 
 import structlog
 
+from ppcfetch.archive.client import ArchiveClient
+from ppcfetch.archive.postgres.country import read_only_country
 from ppcfetch.archive.postgres.origin import Origin, note_source, read_origin
 from ppcfetch.archive.sources.source import Source
 from ppcfetch.fetching.refresh.postgres.hold import GuardedPauses, ReleasePauses
+from ppcfetch.infrastructure.clock import Clock
 from ppcfetch.infrastructure.database.engine import Engine, translated
 from ppcfetch.operations.verification import forget_verification
 from ppcfetch.queue.postgres.pauses import PostgresPauses
+from ppcfetch.queue.worker_ports import Handler, Run, until_answered
 
 
 def start_with(database: Engine, source: Source) -> Origin:
@@ -29,3 +33,19 @@ def open_pauses(database: Engine, source: Source, on_release: Callable[[], None]
     if origin.warning and not origin.drill:
         structlog.get_logger().error("source.refused", message=origin.warning)
     return GuardedPauses(database, source, on_release)
+
+
+def in_country_of(
+    database: Engine, archive: ArchiveClient, clock: Clock, handler: Handler
+) -> Handler:
+    """Return a handler that first gives the client the database's country, for each run anew."""
+
+    def read() -> str | None:
+        with translated(), database.begin() as connection:
+            return read_only_country(connection)
+
+    def handle(run: Run) -> Iterator[object]:
+        archive.only_country = until_answered(run, clock, read)
+        yield from handler(run)
+
+    return handle

@@ -7,7 +7,7 @@ from functools import partial
 
 from ppcfetch.archive.pace import ORDINARY_SEARCHES, Lane, Plan, note_plan
 from ppcfetch.archive.postgres.blocks import forget_search_blocks
-from ppcfetch.archive.postgres.origin import AdKind, read_origin
+from ppcfetch.archive.postgres.origin import read_origin
 from ppcfetch.archive.postgres.quota import choose_provider, read_quota
 from ppcfetch.archive.rate_limit.billed import BilledRateLimiter
 from ppcfetch.archive.rate_limit.polite import PoliteRateLimiter
@@ -71,12 +71,12 @@ def publish_limits(
 ) -> None:
     """Make a worker's limits and provider those of the site and of all other workers.
 
-    A worker with the wrong kind of source does no work, so it changes nothing.
+    A worker with the wrong kind of source or country does no work, so it changes nothing.
     """
     plan = plan_of(settings)
     with translated(), database.begin() as connection:
-        kind = read_origin(connection).kind
-        if kind and kind is not AdKind.of(find_source(settings)):
+        origin = read_origin(connection)
+        if origin.kind and not origin.accepts(find_source(settings)):
             return
         note_plan(connection, plan)
         provider = settings.source if plan.is_billed else None

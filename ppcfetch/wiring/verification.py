@@ -7,7 +7,8 @@ from threading import Event, Thread
 
 from ppcfetch.archive.egress import Permit
 from ppcfetch.archive.pace import Lane, read_pace
-from ppcfetch.archive.postgres.origin import AdKind, read_origin
+from ppcfetch.archive.postgres.country import read_only_country
+from ppcfetch.archive.postgres.origin import read_origin
 from ppcfetch.archive.preview.client import PreviewClient
 from ppcfetch.archive.rate_limit.local import LocalRateLimiter
 from ppcfetch.archive.rate_limit.polite import PoliteRateLimiter
@@ -76,8 +77,10 @@ class Verifier:
         with translated(), self._database.connect() as connection:
             if read_pace(connection).continues_at:
                 return
+            country = read_only_country(connection)
         searches = self._limiters[Lane.SEARCHES]
         with open_session(self._settings, Journal(), limiter=searches) as session:
+            session.archive.only_country = country
             session.paced = self._send
             _ask_what_is_due(due, session, self._database)
 
@@ -110,7 +113,8 @@ def _due(settings: Settings, database: Engine) -> Due | None:
     if source.is_billed or (due := due_question(database)) is None or is_drill(database):
         return None
     with translated(), database.connect() as connection:
-        return due if read_origin(connection).kind in {None, AdKind.of(source)} else None
+        origin = read_origin(connection)
+    return due if origin.kind is None or origin.accepts(source) else None
 
 
 def _ask_what_is_due(due: Due, session: Session, database: Engine) -> bool:

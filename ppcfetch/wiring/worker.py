@@ -8,6 +8,7 @@ from functools import partial
 
 from ppcfetch.archive.ad import PreviewKind
 from ppcfetch.archive.egress import Proxy
+from ppcfetch.archive.only_country import allowed_placements
 from ppcfetch.archive.pace import Lane
 from ppcfetch.archive.preview.client import PreviewClient
 from ppcfetch.archive.sources.source import Feature
@@ -77,7 +78,7 @@ from ppcfetch.wiring.connections import (
 )
 from ppcfetch.wiring.drill import watch_database
 from ppcfetch.wiring.kinds import KINDS
-from ppcfetch.wiring.origin import open_pauses
+from ppcfetch.wiring.origin import in_country_of, open_pauses
 from ppcfetch.wiring.pacing import (
     Limiters,
     open_gate,
@@ -167,14 +168,17 @@ def all_kinds(tools: Tools) -> Mapping[str, Handler]:
         else None,
     )
     access = ArchiveAccess(archive, rate_limiter, tools.clock, patience, gate, meter)
-    countries = partial(
-        read_countries,
-        access=access,
-        database=tools.database,
-        steps=tools.steps,
-        window=settings.previews,
-        countries=settings.placements,
-    )
+
+    def countries(run: Run) -> Iterator[None]:
+        return read_countries(
+            run,
+            access=access,
+            database=tools.database,
+            steps=tools.steps,
+            window=settings.previews,
+            countries=allowed_placements(archive.only_country, settings.placements),
+        )
+
     previews = partial(
         read_previews,
         access=_previews(tools, limiters),
@@ -196,13 +200,11 @@ def all_kinds(tools: Tools) -> Mapping[str, Handler]:
         return handler if source.offers(feature) else partial(_skip, steps=tools.steps)
 
     of_ads = needing(Feature.DETAILS, of_ads)
-    return {
+    searching: dict[str, Handler] = {
         WALK: walk,
-        PREVIEWS: previews,
         COUNTRIES: lambda run: (of_ads if "creatives" in run.lease.job.task else countries)(run),
         DETAILS: needing(Feature.DETAILS, details),
         PROFILE: needing(Feature.PROFILES, partial(read_profile, access=access, steps=tools.steps)),
-        MESSAGE: message,
         SUGGESTIONS: needing(
             Feature.NAME_SEARCH,
             partial(
@@ -214,6 +216,9 @@ def all_kinds(tools: Tools) -> Mapping[str, Handler]:
             ),
         ),
     }
+    in_country = partial(in_country_of, tools.database, archive, tools.clock)
+    handlers = {kind: in_country(handler) for kind, handler in searching.items()}
+    return {**handlers, PREVIEWS: previews, MESSAGE: message}
 
 
 def _skip(run: Run, *, steps: Steps) -> Iterator[None]:

@@ -45,6 +45,7 @@ def answer_setup(person, mail_port):
     person.wait_for("SerpApi does not accept the key")
     person.answer("Source (", "serpapi")
     person.answer("API key", KEY)
+    person.answer("Country,", "")
     person.answer("Your e-mail address", OWN)
     person.answer("Choose a password", PASSWORD)
     person.answer("Repeat it", PASSWORD)

@@ -24,6 +24,7 @@ def test_ctrl_c_before_the_last_answer_leaves_nothing_and_after_it_everything():
             with terminal(sys.executable, "-m", "ppcfetch", "setup", cwd=home, env=own) as person:
                 person.answer("Source (", "searchapi")
                 person.answer("API key", KEY)
+                person.answer("Country,", "")
                 person.answer("Your e-mail address", OWN)
                 person.answer("Choose a password", PASSWORD)
                 person.answer("Repeat it", PASSWORD)

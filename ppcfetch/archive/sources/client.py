@@ -26,6 +26,7 @@ from urllib.parse import urlencode
 from ppcfetch.archive.ad import Advertiser, ArchivePage, Query, TotalRange
 from ppcfetch.archive.client import ArchiveClient, Route
 from ppcfetch.archive.details import AdDetails
+from ppcfetch.archive.only_country import country_phrase
 from ppcfetch.archive.sources.failures import refuse
 from ppcfetch.archive.sources.source import DEADLINE, Account, Feature, Source
 from ppcfetch.archive.suggestions import Suggestions
@@ -149,7 +150,7 @@ class ProviderClient(ArchiveClient, ABC):
             found = self._page(egress, replace(query, bypasses_cache=True), cursor, by)
         if not says_nothing(found):
             return found
-        self._confirm(egress, by, afresh=query.expects_ads)
+        self._confirm_no_ads(egress, by, afresh=query.expects_ads)
         return found if cursor is not None else replace(found, total=TotalRange(0, 0))
 
     def _page(
@@ -161,17 +162,19 @@ class ProviderClient(ArchiveClient, ABC):
         *,
         any_domain: bool = False,
     ) -> ArchivePage:
+        if (country := self.only_country) and not self.source.can_search(country):
+            raise NotOffered(f"{self.source.title} cannot search in {country_phrase(country)}")
         if any_domain:  # the control query, which a stored response would not answer
             query = replace(query, bypasses_cache=True)
         found = self._search(self._getter(egress, by), query, cursor, any_domain=any_domain)
-        if found.ads:
+        if found.ads and self.only_country in {None, query.region}:
             egress.control.remember()
             self._rest, self._wasted = _FIRST_REST, 0
         return found
 
-    def _confirm(self, egress: Route, by: float, *, afresh: bool = False) -> None:
+    def _confirm_no_ads(self, egress: Route, by: float, *, afresh: bool) -> None:
         try:
-            super()._confirm(egress, by, afresh=afresh)
+            super()._confirm_no_ads(egress, by, afresh=afresh)
         except ArchiveBlocked as nothing:
             if type(nothing) is not ArchiveBlocked:
                 raise

@@ -58,6 +58,8 @@ class Source:
     """The most searches that reading an advertiser's profile is billed as."""
     max_suggestions: int = LIMIT
     """How many advertisers, and how many domains, a search by name can give."""
+    only_country: str | None = None
+    """The country that this process is set to; None follows the database."""
 
     def offers(self, feature: Feature) -> bool:
         """Return whether the source has a feature."""

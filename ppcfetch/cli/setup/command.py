@@ -3,7 +3,7 @@
 import os
 import signal
 import sys
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from functools import cache, partial
 from pathlib import Path
 
@@ -12,13 +12,15 @@ import click
 from ppcfetch.accounts.address_changes import AddressChanges
 from ppcfetch.accounts.first_operator import first_operator, set_up_operator
 from ppcfetch.accounts.users import EmailAddress, Users
-from ppcfetch.archive.postgres.origin import is_demo_in_use
+from ppcfetch.archive.only_country import parse_only_country
+from ppcfetch.archive.postgres.country import choose_country, is_country_final, read_only_country
+from ppcfetch.archive.postgres.origin import is_demo_in_use, require_same_country
 from ppcfetch.cli.files import refuse_dash
 from ppcfetch.cli.setup.questions import REAL_SOURCES, Questions
 from ppcfetch.cli.setup.settings_file import SettingsFile
 from ppcfetch.cli.terminal import by_this_user
 from ppcfetch.cli.up import DEMO_LOGIN
-from ppcfetch.errors import ConfigurationError, NotAllowedNow
+from ppcfetch.errors import ConfigurationError, InvalidFilter, NotAllowedNow
 from ppcfetch.infrastructure.audit import Action
 from ppcfetch.infrastructure.database import migrate
 from ppcfetch.infrastructure.database.engine import Engine, translated
@@ -37,6 +39,7 @@ _PATH = click.Path(path_type=Path)
 
 @click.command()
 @click.option("--source", help=f"One of {', '.join(REAL_SOURCES)} (PPCFETCH_SOURCE).")
+@click.option("--only-country", help="One country to read, or all (PPCFETCH_ONLY_COUNTRY).")
 @click.option("--email", "user_email", help="Your own address (PPCFETCH_USER_EMAIL).")
 @click.option("--mail-from", help="The address that mail comes from (PPCFETCH_MAIL_FROM).")
 @click.option("--no-mail", is_flag=True, help="Send no mail, and forget the mail server.")
@@ -71,6 +74,9 @@ def setup(file: Path, *, no_mail: bool, no_input: bool, **options: str | Path | 
             _ask_and_save(questions, stored, stack)
     except (click.Abort, KeyboardInterrupt):
         raise SystemExit("\nStopped. Nothing was saved.") from None
+    with suppress(KeyError, InvalidFilter):  # "UK" in the shell agrees with the answer GB.
+        if country := parse_only_country(environment.pop("only_country")):
+            environment["only_country"] = country
     for name, value in questions.answers.items():
         if name != "data_dir" and environment.get(name, value) != value:
             variable = f"{PREFIX}{name.upper()}"
@@ -95,6 +101,7 @@ def _ask_and_save(questions: Questions, stored: SettingsFile, stack: ExitStack) 
     questions.ask_for_source()
     if engine is not None:
         _require_same_kind(engine, questions.settings())
+    _ask_for_country(questions, engine)
     operator = first_operator(engine, other_than=DEMO_EMAIL) if engine else None
     address, password = questions.ask_for_account(operator, partial(_has_account, engine))
     questions.ask_for_mail(address)
@@ -104,6 +111,9 @@ def _ask_and_save(questions: Questions, stored: SettingsFile, stack: ExitStack) 
     url, database = open_database()
     if engine is None:
         migrate.upgrade(url)
+    country = questions.answers["only_country"]
+    with translated(), database.begin() as connection:
+        require_same_country(choose_country(connection, country, replaces=True), country)
     before = questions.old_address
     if before and (old := Users(database).by_email(EmailAddress(before))):
         moving = by_this_user(Action.CHANGE_ADDRESS, "ppcfetch setup")
@@ -114,6 +124,14 @@ def _ask_and_save(questions: Questions, stored: SettingsFile, stack: ExitStack) 
         (settings.data_dir / DEMO_LOGIN).unlink(missing_ok=True)
         click.echo(f"Your data is in {settings.data_dir}.")
     stored.save(questions.answers)
+
+
+def _ask_for_country(questions: Questions, engine: Engine | None) -> None:
+    stored, is_final = None, False
+    if engine is not None:
+        with translated(), engine.connect() as connection:
+            stored, is_final = read_only_country(connection), is_country_final(connection)
+    questions.ask_for_country(stored, is_final=is_final)
 
 
 def _choose_place(questions: Questions) -> None:

@@ -12,6 +12,8 @@ from ppcfetch.accounts.passwords import MIN_PASSWORD_LENGTH, Passwords
 from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.archive.ad import Query
 from ppcfetch.archive.advice import Advice, advice_for
+from ppcfetch.archive.only_country import country_phrase, parse_only_country
+from ppcfetch.archive.postgres.origin import require_same_country
 from ppcfetch.archive.sources import SOURCES
 from ppcfetch.archive.sources.client import ProviderClient
 from ppcfetch.archive.sources.source import Account
@@ -24,7 +26,9 @@ from ppcfetch.errors import (
     ArchiveThrottled,
     ArchiveUnavailable,
     ConfigurationError,
+    ControlHasNoAds,
     PpcFetchError,
+    Retryable,
 )
 from ppcfetch.infrastructure.mail import PORTS, MailServer
 from ppcfetch.settings import Settings, settings_from
@@ -62,7 +66,7 @@ class Questions:
         for name, value in trial.items():
             if value and value != self.saved.get(name):
                 line_for(name, value)
-        unasked = dict.fromkeys((*_SOURCE, *_MAIL))
+        unasked = dict.fromkeys((*_SOURCE, "only_country", *_MAIL))
         return settings_from({**self.saved, **self.given, **unasked, **self.answers, **trial})
 
     def ask_for_source(self) -> None:
@@ -73,6 +77,35 @@ class Questions:
             " docs/archive.md has prices and terms of use."
         )
         self._repeat(self._try_source)
+
+    def ask_for_country(self, stored: str | None, *, is_final: bool) -> None:
+        """Ask whether to read only one country's ads, unless the `stored` choice is final."""
+        # A script that gives all other answers may still have a terminal.
+        is_script = {"source", "user_email", "mail_url"} <= self.given.keys()
+        default = stored or self.saved.get("only_country") or "all"
+
+        def try_country(given: Mapping[str, str]) -> str | None:
+            typed = given.get("only_country") or (default if is_script and given else None)
+            typed = typed or self._ask("Country, such as UK, or all", "--only-country", default)
+            settings = self.settings(only_country=parse_only_country(typed))
+            if settings.only_country not in {None, stored} and not settings.is_billed:
+                _try_control_domain(settings)
+            return settings.only_country
+
+        if is_final:
+            typed = self.given.get("only_country", stored)
+            country = self.settings(only_country=typed).only_country
+            require_same_country(stored, country)
+        else:
+            self._say(
+                "\nYou can read only the ads that were shown in one country. A world brand may then"
+                " take 25 searches\ninstead of 550; a domestic company saves little. You will see"
+                " no other ads, not even in brand alerts,\nand each ad's dates stay worldwide."
+                " After the first check, the choice is final for this database."
+            )
+            country = self._repeat(try_country)
+        self.answers["only_country"] = country
+        click.echo(f"This installation is for {country_phrase(country)}.")
 
     def ask_for_account(
         self, operator: str | None, has_account: Callable[[EmailAddress], bool]
@@ -248,6 +281,16 @@ def _contact_source(settings: Settings) -> str:
             return f"{source.title} accepts the key. {_describe_plan(client.account())}"
         client.page(Query(DomainName.parse(settings.archive_control_domain)), None)
     return f"{source.title} answers."
+
+
+def _try_control_domain(settings: Settings) -> None:
+    """Warn if Google has no ads of the control domain in the country. A provider would charge."""
+    try:
+        _contact_source(settings)
+    except ControlHasNoAds as error:
+        click.echo(f"Warning: {error}. {Advice.CONTROL.sentence}", err=True)
+    except Retryable as error:
+        click.echo(f"The country could not be tried: {printable(error)}", err=True)
 
 
 def _describe_plan(account: Account) -> str:

@@ -1,5 +1,6 @@
 """`ppcfetch setup` with a real database, an emulated provider and a real mail server."""
 
+import json
 import sys
 from dataclasses import dataclass
 from pathlib import Path
@@ -100,7 +101,7 @@ def test_each_wrong_answer_gets_its_cause_and_another_try(folder):
     with mail.mailbox(auth=True) as box:
         server = f"127.0.0.1:{box.port}"
         done = folder.type(
-            "bing", "serpapi", "", "serpapi", "wrong-key", "serpapi", KEY,
+            "bing", "serpapi", "", "serpapi", "wrong-key", "serpapi", KEY, "Narnia", "Cuba", "uk",
             "ann", DEMO_EMAIL, OWN, "short", PASSWORD, "another", PASSWORD, PASSWORD,
             "smtp://host", "127.0.0.1:99999", "127.0.0.1:1", "none", "", "no address",
             "", "", "", SITE,
@@ -109,7 +110,8 @@ def test_each_wrong_answer_gets_its_cause_and_another_try(folder):
 
     causes = [line for line in done.stderr.splitlines() if line.startswith("That did not work")]
     expected = [
-        "must be one of", "none was given", "does not accept the key", "not a valid e-mail",
+        "must be one of", "none was given", "does not accept the key", "is not a country",
+        "cannot search in Cuba", "not a valid e-mail",
         "the demo's address", "at least 12", "passwords differ", "only the mail server's name",
         "port up to 65535", "SITE_URL", "refused", "535",
     ]  # fmt: skip
@@ -123,11 +125,11 @@ def test_a_second_run_changes_one_answer_and_keeps_the_rest(folder, provider):
     with mail.mailbox() as box:
         folder.script(**SCRIPT, mail_url=f"smtp://127.0.0.1:{box.port}")
         first = folder.file.read_text()
-        assert folder.type(*[""] * 6).exit_code == 0
+        assert folder.type(*[""] * 7).exit_code == 0
         assert folder.file.read_text() == first
 
         set_plan(provider, key="new-key")
-        folder.type("", "new-key", *[""] * 4)
+        folder.type("", "new-key", *[""] * 5)
     assert folder.file.read_text() == first.replace(KEY, "new-key")
     assert (len(box.mails), len(folder.accounts())) == (1, 1)
 
@@ -138,7 +140,7 @@ def test_a_second_run_changes_one_answer_and_keeps_the_rest(folder, provider):
 def test_a_second_run_mends_a_mistyped_address_also_for_alarms(folder):
     with mail.mailbox() as box:
         folder.script(**SCRIPT, mail_url=f"smtp://127.0.0.1:{box.port}")
-        done = folder.type("", "", MENDED, "y", "", "", MENDED)
+        done = folder.type("", "", "", MENDED, "y", "", "", MENDED)
 
     assert folder.accounts() == [(MENDED, True, False)]
     assert (load_settings().alarm_mail, box.recipients) == (MENDED, [OWN, MENDED])
@@ -148,7 +150,7 @@ def test_a_second_run_mends_a_mistyped_address_also_for_alarms(folder):
 def test_a_second_operator_is_added_only_with_a_word_about_the_first(folder):
     folder.script(**SCRIPT)
 
-    typed = folder.type("", "", MENDED, "n", PASSWORD, PASSWORD, "")
+    typed = folder.type("", "", "", MENDED, "n", PASSWORD, PASSWORD, "")
     scripted = folder.script(**SCRIPT | {"user_email": "bob@agency.example"})
 
     assert [operator for _, operator, _ in folder.accounts()] == [True] * 3
@@ -231,3 +233,47 @@ def test_beside_an_account_of_ones_own_the_demo_account_is_disabled(folder):
     folder.script(**SCRIPT)
 
     assert folder.accounts() == [(DEMO_EMAIL, True, True), (OWN, True, False)]
+
+
+def stored_country(folder):
+    """Return the database's country and oldest release, and the saved setting."""
+    facts = dict(map(tuple, folder.commands.database.run("SELECT name, value FROM facts")))
+    oldest = json.loads(facts["oldest release"])["version"]
+    return facts.get("only country"), oldest, load_settings().only_country
+
+
+def test_the_country_can_be_changed_until_the_first_check(folder):
+    folder.commands.database.run(
+        "INSERT INTO facts VALUES ('oldest release', :release) ON CONFLICT DO NOTHING",
+        release='{"version": "0.9.0", "revision": "0068"}',
+    )
+    assert "Unset" not in folder.script(**SCRIPT, only_country="Germany").output
+    assert stored_country(folder) == ("DE", "0.11.0", "DE")
+    folder.script("--only-country", "all")
+    assert stored_country(folder) == (None, "0.9.0", None)
+    assert "the choice is final" in folder.type("", "", "UK", "", "").output
+    folder.commands.database.run("INSERT INTO domains (domain, ads) VALUES ('oak.com', 3)")
+
+    for other in ("all", "FR"):
+        refused = folder.script("--only-country", other)
+        assert "This database is for the United Kingdom" in str(refused.exception)
+    again = folder.type("", "", "", "")
+
+    assert (again.exit_code, "Country" in again.output) == (0, False)
+    assert stored_country(folder) == ("GB", "0.11.0", "GB")
+
+
+def test_a_script_at_a_terminal_is_not_asked_for_a_country(folder):
+    environment = {f"PPCFETCH_{name.upper()}": answer for name, answer in SCRIPT.items()}
+    done = CliRunner(env=environment).invoke(at_a_terminal, ["--no-mail"])
+
+    assert (done.exit_code, "Country," in done.output) == (0, False)
+    assert load_settings().only_country is None
+
+
+def test_setup_warns_of_a_control_domain_without_ads_in_the_country(folder):
+    answers = SCRIPT | {"source": "google", "archive_control_domain": "plum-socks.example"}
+    done = folder.script(**answers, only_country="GB")
+
+    assert "set PPCFETCH_ARCHIVE_CONTROL_DOMAIN" in done.stderr
+    assert load_settings().only_country == "GB"

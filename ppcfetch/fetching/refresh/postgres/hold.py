@@ -3,7 +3,7 @@
 Such a worker keeps running, so that pages and alarms can say why. Each compares its own source, so
 a stray one cannot halt the others. The hold is not stored as a pause, which `resume` could delete.
 A worker whose release is too old for the schema holds its jobs in the same way, and so does every
-worker of a drill.
+worker of a drill, and a worker that is set to another country than the database's.
 """
 
 from collections.abc import Callable
@@ -12,7 +12,7 @@ from time import monotonic
 
 from sqlalchemy import Connection, Engine
 
-from ppcfetch.archive.postgres.origin import AdKind, Origin, note_source, read_origin
+from ppcfetch.archive.postgres.origin import Origin, note_source, read_origin
 from ppcfetch.archive.postgres.request_count import database_time
 from ppcfetch.archive.sources.source import Source
 from ppcfetch.infrastructure.database.engine import translated
@@ -67,7 +67,7 @@ class GuardedPauses(PostgresPauses):
             origin = self._check_origin(connection) if monotonic() >= self._recheck_at else None
             pause = read_pause(connection, pool)
         if origin is not None:
-            may_work = origin.kind is AdKind.of(self._source) and not origin.drill
+            may_work = origin.accepts(self._source) and not origin.drill
             if may_work and self._held.problem:
                 self._on_release()
             self._held = Origin() if may_work else origin
@@ -78,7 +78,7 @@ class GuardedPauses(PostgresPauses):
         """Return the origin, after telling pages of a problem that has begun or ended."""
         origin = read_origin(connection)
         is_left_over = origin.problem and origin.source_age > _SILENCE
-        if origin.kind is not AdKind.of(self._source) or is_left_over:
+        if not origin.accepts(self._source) or is_left_over:
             return note_source(connection, self._source)
         return origin
 
