@@ -73,6 +73,8 @@ class SiteConfig:
     is_drill: bool = False
     outdated: str = ""
     """Why this release is too old for the schema, and serves no pages."""
+    only_country: str | None = None
+    """The database's country; None for all countries."""
 
     @property
     def prefix(self) -> str:

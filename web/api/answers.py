@@ -38,6 +38,13 @@ RunningAds = Annotated[
 Active = Annotated[int, Field(description="ads shown within 30 days before the last check")]
 New = Annotated[int, Field(description="ads first shown within 7 days before it")]
 GoneQuiet = Annotated[int, Field(description="ads active a week earlier but no longer")]
+_OnlyCountry = Annotated[
+    str | None,
+    Field(
+        description="ISO code: only ads that were shown there at some time are read, and their"
+        " dates are worldwide; null: all countries"
+    ),
+]
 LegalName = Annotated[str | None, Field(description="the advertiser's; null: unknown")]
 IsVerified = Annotated[
     bool | None, Field(description="whether Google marks the advertiser as verified; null: unknown")
@@ -96,6 +103,7 @@ class Domain(Answer):
     taken_down_on: date | None = Field(
         default=None, description="day of a takedown that lasts; only ads shown later are active"
     )
+    only_country: _OnlyCountry = None
 
 
 class Ad(Answer):
@@ -257,6 +265,7 @@ class Advertiser(Answer):
     is_political: bool = Field(
         default=False, description="true if it is known to be; political ads are not covered"
     )
+    only_country: _OnlyCountry = None
 
 
 class FoundDomain(Answer):

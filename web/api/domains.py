@@ -66,6 +66,7 @@ def get_domain(domain: str) -> Domain:
         running_ads=page.running_ads,
         advertisers=[advertiser_of(payer) for payer in page.payers],
         wordings=[wording_of(same) for same in with_faces(page, said[:WORDINGS])],
+        only_country=site().only_country,
         words_known=page.choice.with_words,
         taken_down_on=page.as_of.taken_down_on if page.as_of else None,
     )

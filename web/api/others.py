@@ -24,7 +24,7 @@ from web.api.answers import (
 )
 from web.api.questions import MAX_TYPED, Search
 from web.domain_page.reading import read_domain
-from web.http.visitor import current_user, services
+from web.http.visitor import current_user, services, site
 from web.rendering.formatting import plain
 
 
@@ -40,6 +40,7 @@ def get_advertiser(advertiser: str) -> Advertiser:
         is_verified=profile.is_verified,
         country=profile.country,
         is_political=profile.is_political,
+        only_country=site().only_country,
         all_ads=_all_ads(whole) if whole.known else None,
         advertiser_id=page.advertiser_id,
         advertiser=page.name,

@@ -6,6 +6,7 @@ from urllib.parse import parse_qsl
 
 from flask import g, request
 
+from ppcfetch.archive.only_country import why_no_look_up
 from ppcfetch.archive.placements import COUNTRY_NAMES, PLATFORM_NAMES, parse_countries
 from ppcfetch.archive.sources.source import Source
 from ppcfetch.catalogue.figures import Figures, Shown
@@ -96,6 +97,9 @@ def _countries(typed: str) -> list[str]:
         raise InvalidFilter(
             _("Enter 1 to {} countries, such as Germany, US.").format(MOST_COUNTRIES)
         )
+    for code in codes:
+        if reason := why_no_look_up(site().only_country, code):
+            raise InvalidFilter(reason)
     source = site().source
     if unlisted := [COUNTRY_NAMES[code] for code in codes if not source.can_search(code)]:
         raise InvalidFilter(_("{} cannot search in {}.").format(source.title, ", ".join(unlisted)))

@@ -13,6 +13,7 @@ from flask import (
     url_for,
 )
 
+from ppcfetch.archive.only_country import no_ads_note
 from ppcfetch.archive.postgres.quota import read_quota
 from ppcfetch.catalogue.figures import Shown
 from ppcfetch.catalogue.payers import twins_among
@@ -130,6 +131,8 @@ def _bar(page: DomainPage) -> Bar:
         else None
     )
     bar = bar_for(page, site().stale_window, user, requested=requested, rest=rest)
+    if bar.state is State.NONE and site().only_country:
+        bar = replace(bar, headline=no_ads_note(site().only_country))
     if running or bar.action is not Action.CHECK or not site().source.is_billed:
         return bar
     price = read(read_price, page.domain.name, site().reach)

@@ -54,6 +54,7 @@ def _config_for(started: SiteConfig, origin: Origin) -> SiteConfig:
         started,
         source_problem=origin.problem,
         source_advice=origin.advice,
+        only_country=origin.only_country,
         is_drill=origin.drill is not None,
     )
     if origin.kind is AdKind.INVENTED:

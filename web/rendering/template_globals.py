@@ -6,6 +6,7 @@ from flask import Flask, current_app, request
 from jinja2 import StrictUndefined
 
 from ppcfetch.activity.change_words import write_ads
+from ppcfetch.archive.only_country import country_note, no_ads_note, why_no_look_up
 from ppcfetch.archive.pace import Lane, read_pace
 from ppcfetch.archive.sources.source import Feature
 from ppcfetch.catalogue.figures import AsOf
@@ -64,6 +65,7 @@ def install(app: Flask) -> None:
         archive_day=archive_day,
         csrf_token=form_token,
         count_ads=count_ads,
+        country_note=lambda: country_note(site().only_country),
         day=day,
         day_near=day_near,
         direction_of=direction_of,
@@ -82,6 +84,7 @@ def install(app: Flask) -> None:
         name_or=name_or,
         next_check=next_check,
         next_check_of_list=next_check_of_list,
+        no_ads_note=lambda: no_ads_note(site().only_country),
         number=number,
         write_ads=write_ads,
         outage=_outage,
@@ -98,6 +101,7 @@ def install(app: Flask) -> None:
         take_note=take_note,
         time_tag=time_tag,
         video_address=video_address,
+        why_no_look_up=lambda code: why_no_look_up(site().only_country, code),
     )
     app.context_processor(_of_this_request)
 
@@ -137,6 +141,7 @@ def _of_this_request() -> dict[str, object]:
         "invented": site().invented,
         "provider": site().source if site().source.is_billed else None,
         "source_problem": site().source_problem,
+        "only_country": site().only_country,
         "is_drill": site().is_drill,
         "source_advice": site().source_advice,
         "may_browse": may_browse(),

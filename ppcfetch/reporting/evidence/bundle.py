@@ -12,6 +12,8 @@ import jinja2
 from sqlalchemy import Connection, Engine
 
 from ppcfetch.archive.content import Source
+from ppcfetch.archive.only_country import country_note
+from ppcfetch.archive.postgres.country import read_only_country
 from ppcfetch.catalogue.views import ContentState
 from ppcfetch.catalogue.words import KINDS, count_ads, describe_first_day
 from ppcfetch.errors import Unavailable
@@ -73,6 +75,7 @@ def _write_ads(
         subject=subject,
         archive=archive,
         invented=invented,
+        country_note=country_note(read_only_country(connection)),
         pages=ceil(subject.ads / ADS_A_PAGE),
     )
     row_of = partial(

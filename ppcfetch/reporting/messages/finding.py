@@ -15,6 +15,8 @@ from zoneinfo import ZoneInfo
 
 from sqlalchemy import Connection, Engine, text
 
+from ppcfetch.archive.only_country import country_note
+from ppcfetch.archive.postgres.country import read_only_country
 from ppcfetch.catalogue.payers import Payer
 from ppcfetch.catalogue.titles import read_titles
 from ppcfetch.catalogue.words import count_followed
@@ -242,7 +244,10 @@ class _Draft:
             position=self.position,
             watch_position=self._watches.position,
         )
-        if self._subscription.channel is Channel.MAIL and chosen.rhythm is Rhythm.WEEKLY:
+        is_weekly = self._subscription.channel is Channel.MAIL and chosen.rhythm is Rhythm.WEEKLY
+        if (country := read_only_country(self._connection)) or is_weekly:
+            notice = replace(notice, reason=f"{country_note(country)} {notice.reason}")
+        if is_weekly:
             today = archive_day(self.now)
             notice = with_running_ads(self._connection, notice, self._subscription.id, today)
         return notice if notice.list_name else self._with_list_name(notice)
