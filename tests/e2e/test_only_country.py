@@ -8,6 +8,8 @@ from zipfile import ZipFile
 import pytest
 
 from ppcfetch.fetching.refresh.fetch import FetchReason
+from ppcfetch.infrastructure.database.releases import Release
+from tests.e2e.rolling_deploy.sources import check_out
 from tests.support.archives.sources import environment_for
 from tests.support.waiting import wait_until
 
@@ -146,11 +148,34 @@ def test_readers_are_told_once_what_is_counted(deployment, chosen, note):
     advertiser = deployment.one("SELECT DISTINCT advertiser_id FROM ads")
     key = {"Authorization": f"Bearer {visitor.create_key()}"}
 
+    assert visitor.get(rivals).select("#trends")
     for path in (page, plain, rivals, f"{plain}/report", f"{rivals}/report"):
         assert visitor.get(path).text.count(note) == 1, path
     for path in (page, f"/advertisers/{advertiser}"):
         assert visitor.client.get(f"/api/v1{path}", headers=key).json()["only_country"] == chosen
     evidence = visitor.client.get(f"/advertisers/{advertiser}/evidence.zip").content
     assert note in ZipFile(BytesIO(evidence)).read("index.html").decode()
+    visitor.submit(f"/brands/{OAK}/settings", action=f"/brands/{OAK}", words="Oak Tents")
+    assert note in visitor.get(f"/brands/{OAK}").select_one("#searches").text
     no_ads = "that were shown in the United Kingdom" if chosen else "for this domain"
     assert f"lists no ads {no_ads}." in visitor.get("/domains/elm.example").text
+
+
+@pytest.mark.proof
+def test_a_running_worker_of_a_release_without_countries_stores_nothing(deployment, tmp_path):
+    british = add_ads(deployment, "GB", 2)
+    add_ads(deployment, "US", 3)
+    (source := tmp_path / "old").mkdir()
+    check_out(Release("0.10.0", "0072"), source)
+    fork_server, deployment.fork_server = deployment.fork_server, None
+    old = deployment.start_worker(PYTHONPATH=str(source))
+    deployment.fork_server = fork_server
+    deployment.start_worker("bulk", PPCFETCH_ONLY_COUNTRY="GB")
+
+    deployment.ask(OAK)
+    wait_until(lambda: old.events("pool.paused"), describe="the old worker has noticed")
+    deployment.start_worker()
+    deployment.wait_for_end(OAK)
+
+    assert "needs release 0.11.0" in old.events("pool.paused")[0]["reason"]
+    assert set(deployment.stored(OAK)) == british

@@ -73,8 +73,8 @@ class Visitor:
         """Paste a text, confirm what was understood of it, and return the address of the list."""
         typed = self._send(self.get("/lists/new"), action="/lists/preview", name=name, domains=text)
         preview = BeautifulSoup(typed.text, "lxml")
-        domains = preview.select("textarea")[0].get_text()
-        created = self._send(preview, action="/lists", name=name, domains=domains)
+        domains, rivals = (field.get_text() for field in preview.select("textarea")[:2])
+        created = self._send(preview, action="/lists", name=name, domains=domains, rivals=rivals)
         assert created.is_success, created.text
         return created.url.path
 

@@ -185,3 +185,18 @@ def test_what_does_not_fit_into_a_round_is_queued_in_the_next(reader):
     )
 
     assert [queue_due(reader.postgres.engine) for _ in range(3)] == [MAX_PER_ROUND, 1, 0]
+
+
+@pytest.mark.parametrize(("country", "note"), [(None, "All countries."), ("DE", "in Germany at")])
+def test_a_weekly_mail_says_once_which_countries_it_covers(reader, box, country, note):
+    if country:
+        reader.postgres.run("INSERT INTO facts VALUES ('only country', :code)", code=country)
+    reader.checked(SHOP, 9, OWN)
+    reader.subscribed(Choice(rhythm=Rhythm.WEEKLY))
+    reader.checked(SHOP, 0, OWN, new_ad(2, "Stranger"))
+
+    reader.comes_due()
+    reader.works()
+
+    for part in ("plain", "html"):
+        assert box.mails[0].get_body([part]).get_content().count(note) == 1
