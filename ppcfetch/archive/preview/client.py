@@ -7,6 +7,7 @@ from datetime import UTC, datetime, timedelta
 from http import HTTPStatus
 from types import TracebackType
 from typing import Self
+from urllib.parse import urlsplit
 
 from ppcfetch.archive.ad import Preview, PreviewKind
 from ppcfetch.archive.client import checked_address
@@ -25,6 +26,7 @@ from ppcfetch.errors import (
     PreviewForbidden,
     PreviewGone,
     PreviewUnreadable,
+    Retryable,
 )
 from ppcfetch.words import _
 
@@ -41,7 +43,7 @@ _CAPTCHA = b"detected unusual traffic from your computer network"
 class PreviewClient:
     """The protocol `Previews` over the same egresses as the archive; threads can share it."""
 
-    def __init__(
+    def __init__(  # noqa: PLR0913 - all but one are named
         self,
         emulator: str | None = None,
         *,
@@ -51,6 +53,8 @@ class PreviewClient:
         now: Callable[[], datetime] = lambda: datetime.now(UTC),
         pictures: Callable[[str, Callable[[], Picture]], Picture] = lambda _url, fetch: fetch(),
         on_extra: Callable[[str], None] = lambda _via: None,
+        on_response: Callable[[str], None] = lambda _host: None,
+        on_failure: Callable[[str], None] = lambda _host: None,
     ) -> None:
         """Prepare an egress for each proxy, or a direct one if there are none.
 
@@ -60,6 +64,8 @@ class PreviewClient:
             deadline: bounds each call of `read`.
             pictures: returns the picture at a URL from a store, or by calling its second argument.
             on_extra: is told the egress of each second request, for the rate limit.
+            on_response: is told each host that gives a file, or says that the file is gone.
+            on_failure: is told the host of each request that fails or is refused.
         """
         self._emulator = checked_address(emulator) if emulator else None
         self._transports = {
@@ -69,6 +75,7 @@ class PreviewClient:
         self._now = now
         self._pictures = pictures
         self._on_extra = on_extra
+        self._on_response, self._on_failure = on_response, on_failure
 
     def read(self, preview: Preview, *, via: str) -> AdContent:
         """Return what a preview shows; the main picture of a scripted ad is a second request.
@@ -145,15 +152,24 @@ class PreviewClient:
         left = timedelta(seconds=by - time.monotonic())
         if left <= timedelta(0):
             raise ArchiveUnavailable("no time was left to ask for a preview")
+        host = urlsplit(request.url).netloc
         if self._emulator:
             path = request.url.removeprefix("https://").partition("/")[2]
             request = Request(f"{self._emulator}/{path}", max_bytes=request.max_bytes)
         try:
             with self._transports[via].exchange(request, within=left) as reply:
                 self._refuse(reply, is_page=is_page)
-                return reply.body
+                body = reply.body
         except ArchiveUnreadable as exc:
             raise PreviewUnreadable(_("Its preview is too large or damaged.")) from exc
+        except PreviewGone:
+            self._on_response(host)
+            raise
+        except Retryable:
+            self._on_failure(host)
+            raise
+        self._on_response(host)
+        return body
 
     def _refuse(self, reply: Reply, *, is_page: bool) -> None:
         """Raise unless the answer can be a preview."""

@@ -1,0 +1,64 @@
+"""Hosts of previews that fail every request, as they do behind an ad blocker or a firewall."""
+
+from collections.abc import Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from datetime import datetime
+from math import inf
+
+from sqlalchemy import Connection, Engine, text
+
+from ppcfetch.errors import DatabaseUnavailable
+from ppcfetch.infrastructure.clock import Clock
+from ppcfetch.infrastructure.database.engine import translated
+
+_MIN_FAILURES = 3
+_CLEAR_EVERY_SECONDS = 2.0
+"""Another process may have counted a failure, but a write for every response would be too many."""
+
+_COUNT = text("""
+INSERT INTO failing_hosts AS held (host) VALUES (:host)
+ON CONFLICT (host) DO UPDATE SET failures = held.failures + 1, last_failed_at = now()
+""")
+_CLEAR = text("DELETE FROM failing_hosts WHERE host = :host")
+_FAILING = text("""
+SELECT host, failures, first_failed_at FROM failing_hosts
+WHERE failures >= :failures AND last_failed_at > now() - interval '30 days' ORDER BY host
+""")
+
+
+@dataclass(frozen=True, slots=True)
+class FailingHost:
+    """A host with its failed requests since the last response."""
+
+    host: str
+    failures: int
+    since: datetime
+
+
+class HostFailures:
+    """Counts the requests that fail in a row for each host; threads can share it."""
+
+    def __init__(self, database: Engine, clock: Clock) -> None:
+        self._database = database
+        self._clock = clock
+        self._cleared_at: dict[str, float] = {}
+
+    def failed(self, host: str) -> None:
+        """Count a request without a usable response."""
+        with suppress(DatabaseUnavailable), translated(), self._database.begin() as connection:
+            connection.execute(_COUNT, {"host": host})
+        self._cleared_at.pop(host, None)
+
+    def answered(self, host: str) -> None:
+        """Forget the failures of a host."""
+        now = self._clock.monotonic()
+        if now - self._cleared_at.get(host, -inf) >= _CLEAR_EVERY_SECONDS:
+            self._cleared_at[host] = now
+            with suppress(DatabaseUnavailable), translated(), self._database.begin() as connection:
+                connection.execute(_CLEAR, {"host": host})
+
+
+def read_failing_hosts(connection: Connection) -> Sequence[FailingHost]:
+    """Return the hosts whose last few requests have failed, unless none was tried for a month."""
+    return [FailingHost(*row) for row in connection.execute(_FAILING, {"failures": _MIN_FAILURES})]
