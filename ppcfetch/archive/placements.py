@@ -5,7 +5,7 @@ A placement is an ISO code such as ``DE``, or the name of a platform such as ``y
 
 import re
 from collections.abc import Collection, Mapping
-from datetime import date
+from datetime import date, timedelta
 
 from ppcfetch.archive.ad import Query
 from ppcfetch.archive.details import Platform
@@ -23,6 +23,8 @@ PLATFORM_NAMES: Mapping[str, str] = {
 """The platforms that can be looked up. The archive accepts the others, and may ignore them."""
 PLATFORMS_BEGIN = start_of(date(2023, 9, 4))
 """A search for a platform lists no ad that was last shown earlier."""
+ASK_AGAIN_AFTER = timedelta(days=1)
+"""Then a person can have an ad looked up again where it had not been shown."""
 ALL_COUNTRIES = "*"
 """Stands for every country among the placements that an ad was looked up in."""
 COUNTRY_NAMES: Mapping[str, str] = {code: country(code) for code in sorted(REGIONS, key=country)}

@@ -12,10 +12,11 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.ad_codes import FORMATS
+from ppcfetch.catalogue.absence import describe_absence, read_absences
 from ppcfetch.catalogue.figures import ALL_ADVERTISERS, AsOf, Shown, read_figures
 from ppcfetch.catalogue.period import LOOKED_AT, OVERLAPS
 from ppcfetch.catalogue.read_ads import FROM_CONTENT, conditions_of, format_codes
-from ppcfetch.catalogue.views import DomainQuery
+from ppcfetch.catalogue.views import Absence, DomainQuery
 from ppcfetch.catalogue.words import describe_gaps
 
 # No ad both starts after a period and ends before it.
@@ -68,12 +69,16 @@ class Coverage:
     """With a period: ads of the format and the advertiser that lack a first or a last day."""
     is_cut: bool = False
     """Whether there may be more `ads` than were counted."""
+    absences: tuple[Absence, ...] = ()
 
     @property
     def gaps(self) -> list[str]:
         """What the filters cannot tell, in sentences."""
         platform = None if self.known is None else (self.known, self.ads)
-        return describe_gaps(self.undated, platform=platform)
+        return [
+            *describe_gaps(self.undated, platform=platform),
+            *map(describe_absence, self.absences),
+        ]
 
 
 def read_coverage(connection: Connection, query: DomainQuery, as_of: AsOf) -> Coverage:
@@ -86,7 +91,8 @@ def read_coverage(connection: Connection, query: DomainQuery, as_of: AsOf) -> Co
     chosen, values = conditions_of(query, as_of)
     statement = text(_ON_PLATFORM.format(chosen=chosen))
     found = connection.execute(statement, {**values, "platform": query.platform}).one()
-    return Coverage(found.matching, max(ads, found.known), found.known, undated, is_cut)
+    absences = read_absences(connection, query, as_of)
+    return Coverage(found.matching, max(ads, found.known), found.known, undated, is_cut, absences)
 
 
 def count_by_format(

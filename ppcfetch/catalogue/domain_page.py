@@ -11,6 +11,7 @@ from itertools import islice
 from sqlalchemy import Connection, text
 
 from ppcfetch.activity.store import read_activity
+from ppcfetch.catalogue.absence import read_absences
 from ppcfetch.catalogue.ads import newest_ads
 from ppcfetch.catalogue.figures import (
     AsOf,
@@ -99,7 +100,8 @@ def read_details(
     if domain.advertiser_id:
         page = replace(page, named=read_named_domains(connection, domain.advertiser_id, as_of))
     read = outline_choice if outlined else read_choice
-    return replace(page, choice=read(connection, page, query, count))
+    choice = read(connection, page, query, count)
+    return replace(page, choice=replace(choice, absences=read_absences(connection, query, as_of)))
 
 
 def read_unlisted_others(

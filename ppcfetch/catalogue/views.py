@@ -287,6 +287,17 @@ class Facet(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
+class Absence:
+    """Ads that had not been shown in a country, or on a platform, when they were looked up."""
+
+    placement: str
+    ads: int
+    looked_up_at: datetime | None
+    """The oldest of their look-ups; None if one of those has no date."""
+    can_ask_again: bool
+
+
+@dataclass(frozen=True, slots=True)
 class Choice:
     """The newest ads that match a query."""
 
@@ -312,6 +323,8 @@ class Choice:
     """Whether more ads may be in the period than `counts` says."""
     outlined: tuple[Outline, ...] | None = None
     """`outlines`, if they are at hand."""
+    absences: tuple[Absence, ...] = ()
+    """The ads that the chosen country and platform rule out."""
 
     @property
     def outlines(self) -> Sequence[Outline]:

@@ -41,14 +41,18 @@ SELECT advertiser_id FROM domain_advertisers WHERE domain = :domain AND is_remov
 
 # The preview of an ad may not have been read yet. Where it was once shown, it stays shown.
 _STORE = text("""
-INSERT INTO ad_content AS held (domain, advertiser_id, creative_id, countries, platforms, looked_up)
-SELECT :domain, advertiser_id, creative_id, countries, platforms, looked_up
+INSERT INTO ad_content AS held (
+    domain, advertiser_id, creative_id, countries, platforms, looked_up, looked_up_at
+)
+SELECT :domain, advertiser_id, creative_id, countries, platforms, looked_up,
+    (SELECT coalesce(jsonb_object_agg(placement, now()), '{}') FROM unnest(looked_up) placement)
 FROM json_populate_recordset(NULL::ad_content, CAST(:ads AS json))
 ORDER BY advertiser_id, creative_id
 ON CONFLICT (domain, advertiser_id, creative_id) DO UPDATE
 SET countries = united(excluded.countries, held.countries),
     platforms = united(excluded.platforms, held.platforms),
-    looked_up = united(excluded.looked_up, held.looked_up)
+    looked_up = united(excluded.looked_up, held.looked_up),
+    looked_up_at = held.looked_up_at || excluded.looked_up_at
 """)
 
 

@@ -4,7 +4,13 @@ from collections.abc import Sequence
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.archive.placements import ALL_COUNTRIES, PLATFORMS_BEGIN, is_looked_up, is_platform
+from ppcfetch.archive.placements import (
+    ALL_COUNTRIES,
+    ASK_AGAIN_AFTER,
+    PLATFORMS_BEGIN,
+    is_looked_up,
+    is_platform,
+)
 from ppcfetch.content.window import CURRENT, NEWEST, window_of
 
 PAGE = 100
@@ -14,7 +20,10 @@ MOST_ADS = 2_000
 
 _STATES = """
 SELECT DISTINCT countries IS NOT NULL AS has_countries,
-    array_cat(array_cat(looked_up, countries), platforms) AS known,
+    countries || platforms || CASE WHEN NOT :again THEN looked_up ELSE ARRAY(
+        SELECT key FROM jsonb_each_text(looked_up_at)
+        WHERE CAST(value AS timestamptz) > now() - CAST(:fresh AS interval)
+    ) END AS known,
     last_shown < :platforms_begin AS is_too_old
 FROM ({}) newest LEFT JOIN ad_content USING (domain, advertiser_id, creative_id)
 """
@@ -34,12 +43,15 @@ def unknown_placements(
     window: int,
     *,
     only_active: bool = False,
+    again: bool = False,
 ) -> Sequence[str]:
     """Return the placements in which a search would tell something new about an ad of the window.
 
     Without `placements`, that is `ALL_COUNTRIES` if an ad was never looked up in any.
+    With `again`, a "no" counts as known only while it is fresh.
     """
     values = {**window_of(domain, window), "platforms_begin": PLATFORMS_BEGIN}
+    values |= {"again": again, "fresh": ASK_AGAIN_AFTER}
     states = connection.execute(_OF_ACTIVE if only_active else _OF_NEWEST, values).all()
     if not placements:
         return [] if all(state.has_countries for state in states) else [ALL_COUNTRIES]

@@ -31,10 +31,12 @@ def test_a_person_has_platforms_looked_up_and_filters_by_them(window, deployment
     expect(page.locator("#gaps")).to_contain_text("This platform is known for 0 of")
     page.get_by_role("button", name="Look up platforms").click()
 
-    expect(page.locator("#ads")).to_have_text(re.compile(r"YouTube: [\d,]+ of 1,200 ads"))
+    expect(page.locator("#ads")).to_have_text(
+        re.compile(r"YouTube, at some time: [\d,]+ of 1,200 ads")
+    )
     page.get_by_text("More filters").click()
     page.get_by_label("From", exact=True).fill(str(archive_today() - timedelta(days=60)))
     page.get_by_role("button", name="Apply").click()
     expect(page.locator(".chip")).to_contain_text(["from", "YouTube"])
     expect(page.get_by_role("button", name="Look up platforms")).to_be_hidden()
-    expect(page.locator("#ads")).to_have_text(re.compile(r"YouTube: [\d,]+ of"))
+    expect(page.locator("#ads")).to_have_text(re.compile(r"YouTube, at some time: [\d,]+ of"))

@@ -6,6 +6,7 @@ from datetime import date, timedelta
 from typing import Any
 
 from ppcfetch.archive.placements import COUNTRY_NAMES, PLATFORM_NAMES
+from ppcfetch.catalogue.absence import describe_absence
 from ppcfetch.catalogue.figures import Shown
 from ppcfetch.catalogue.period import Period
 from ppcfetch.catalogue.titles import id_first
@@ -105,7 +106,8 @@ def gaps_of(page: DomainPage, selection: Selection) -> Sequence[str]:
     query, known = selection.query, page.choice.known
     platform = known.get(Facet.PLATFORM) if query.platform else None
     country = known.get(Facet.COUNTRY) if query.country else None
-    return describe_gaps(page.choice.undated, platform=platform, country=country)
+    gaps = describe_gaps(page.choice.undated, platform=platform, country=country)
+    return [*gaps, *map(describe_absence, page.choice.absences)]
 
 
 def has_unknown_placement(page: DomainPage, selection: Selection) -> bool:
@@ -114,8 +116,10 @@ def has_unknown_placement(page: DomainPage, selection: Selection) -> bool:
 
 
 def is_unknown(page: DomainPage, selection: Selection, facet: str) -> bool:
-    """Return whether a platform, or a country, is chosen that is not known for all ads."""
-    return bool(getattr(selection.query, facet) and _known(page, Facet(facet)))
+    """Return whether a platform, or a country, is chosen that a look-up can tell more about."""
+    chosen = getattr(selection.query, facet)
+    outdated = [absence.placement for absence in page.choice.absences if absence.can_ask_again]
+    return bool(chosen and (_known(page, Facet(facet)) or chosen in outdated))
 
 
 def heading_of(page: DomainPage, selection: Selection) -> str:
@@ -127,14 +131,22 @@ def heading_of(page: DomainPage, selection: Selection) -> str:
             return _("{}: not looked up yet").format(name)
         if ads and len(placements) == 1 and not selection.query.place:
             count, among = count_of(page, selection), _count(page, selection, ads)
-            if known == ads:
-                return _("{}: {} of {}").format(name, number(count) if count else _("none"), among)
             if count:
-                return _("{}: at least {} of {}").format(name, number(count), among)
+                some = number(count) if known == ads else _("at least {}").format(number(count))
+                return _("{}, at some time: {} of {}").format(name, some, among)
+            if known == ads:
+                return _("{}, {}: none of {}").format(name, _as_of_look_up(page), among)
             return _("{}: none found so far").format(name)
+    if placements:
+        words = _("{}, at some time: {}").format(", ".join(placements.values()), words)
     if page.choice.is_undercounted and not selection.query.needs_content:
         return _("At least {}").format(words)
     return words if _is_known(page, selection.query.shown) else _("{} so far").format(words)
+
+
+def _as_of_look_up(page: DomainPage) -> str:
+    then = next((absence.looked_up_at for absence in page.choice.absences), None)
+    return _("as of {}").format(day(archive_day(then))) if then else _("when last looked up")
 
 
 def count_of(page: DomainPage, selection: Selection) -> int:

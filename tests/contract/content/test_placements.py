@@ -260,3 +260,21 @@ def test_details_with_an_unreadable_country_rule_no_country_out(content):
         store_details(connection, ad, AdDetails(countries={"FR": Exposure()}, lacks_country=True))
 
     assert stored(content, "countries", "looked_up") == {"1": (["FR"], [])}
+
+
+def test_only_a_person_has_an_old_no_looked_up_again(content):
+    content.walked(ADS[0])
+    ask(content, "DE", "FR")
+    work(content, DE=[], FR=ADS[:1])
+    content.postgres.run(
+        "UPDATE ad_content SET looked_up_at = jsonb_build_object("
+        "'DE', now() - interval '25 hours', 'FR', now() - interval '25 hours')"
+    )
+    with content.postgres.engine.begin() as connection:
+        queue_countries(connection, DOMAIN, 10, ["DE", "FR"])
+    assert not content.queued(COUNTRIES)
+
+    assert ask(content, "DE", "FR")
+
+    assert work(content, DE=ADS[:1]) == 1
+    assert stored(content, "countries") == {"1": (["DE", "FR"],)}

@@ -1,17 +1,19 @@
 """A person asks whether a domain is active in a country, and gets an answer."""
 
+import json
 import re
 
 import pytest
 
-from tests.support.site import ADDRESS, a_fetch, an_ad, send
+from ppcfetch.content.countries import Placements, add_placements
+from tests.support.site import ADDRESS, DOMAIN, a_fetch, an_ad, send
 
 
 @pytest.mark.parametrize(
     ("there", "heading"),
     [
-        (3, "Germany: 3 of 5 ads shown in the last 30 days"),
-        (0, "Germany: none of 5 ads shown in the last 30 days"),
+        (3, "Germany, at some time: 3 of 5 ads shown in the last 30 days"),
+        (0, "Germany, as of [^:]+: none of 5 ads shown in the last 30 days"),
     ],
 )
 def test_a_country_offers_its_look_up_and_then_gives_the_answer(site, there, heading):
@@ -25,12 +27,16 @@ def test_a_country_offers_its_look_up_and_then_gives_the_answer(site, there, hea
 
     sent = send(ada, f"{ADDRESS}/placements", ADDRESS, countries="Germany", count="5")
     site.run("DELETE FROM jobs")
-    for number, ad in enumerate(ads):
-        site.say(ad, countries=["DE"] if number < there else [], looked_up=["DE"])
+    found = {
+        (ad.advertiser_id, ad.creative_id): Placements(["DE"] * (number < there), None, ["DE"])
+        for number, ad in enumerate(ads)
+    }
+    with site.engine.begin() as connection:
+        add_placements(connection, DOMAIN.name, found)
 
     after = ada.get(sent.location).text
     assert sent.location == f"{address}#ads"
-    assert f"{heading}</h2>" in after
+    assert re.search(f"{heading}</h2>", after)
     assert "Look up Germany" not in after
     assert ("Germany (3)" in ada.get(f"{ADDRESS}?shown=active").text) is bool(there)
 
@@ -47,3 +53,23 @@ def test_a_country_in_an_address_is_understood_or_refused_by_name(site):
         assert refused.status_code == 400
         assert "Turky&#39; is not a country" in refused.text
     assert 'name="platform" value="search"' in refused.text
+
+
+@pytest.mark.parametrize(
+    ("query", "looked_up", "then", "words"),
+    [
+        ("country=DE", "DE", "2024-03-01T20:00Z", "Germany, as of 1 Mar 2024: none of 1 ad"),
+        ("country=DE", "*", "2024-03-01T20:00Z", "1 ad had not been shown in Germany by 1 Mar"),
+        ("country=DE", "DE", None, "in Germany at a look-up of unknown date"),
+        ("platform=youtube", "youtube", "2024-03-01T20:00Z", "shown on YouTube by 1 Mar"),
+    ],
+)
+def test_an_old_no_has_its_date_and_a_button(site, *, query, looked_up, then, words):
+    site.store(a_fetch(), ads=[an_ad(0)], count=1)
+    times = json.dumps({looked_up: then} if then else {})
+    site.say(an_ad(0), countries=[], platforms=[], looked_up=[looked_up], looked_up_at=times)
+
+    page = site.signed_in().get(f"{ADDRESS}?{query}").text
+
+    assert words in page
+    assert 'id="placements"' in page

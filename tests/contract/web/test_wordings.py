@@ -90,7 +90,7 @@ def test_a_country_finds_old_ads_and_says_how_few_have_one(site):
     browser = site.visitor()
 
     assert (
-        "United States: at least 2 of 20 ads shown in the last 30 days</h2>"
+        "United States, at some time: at least 2 of 20 ads shown in the last 30 days</h2>"
         in browser.get(f"{ADDRESS}?country=united+states").text
     )
     assert browser.get(f"{ADDRESS}/ads.csv?country=US").text.count(",US,") == 2
