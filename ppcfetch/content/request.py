@@ -328,7 +328,7 @@ class ContentRequests:
         with translated(), self._engine.begin() as connection:
             jobs = _being_looked_up(connection, domain.name)
             begun = {one for job in jobs if (job.ads or 0) >= ads for one in job.placements}
-            unknown = unknown_placements(connection, domain.name, placements, ads)
+            unknown = unknown_placements(connection, domain.name, placements, ads, again=True)
             wanted = [placement for placement in unknown if placement not in begun]
             if not wanted:
                 return bool(unknown)
