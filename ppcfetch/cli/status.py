@@ -9,6 +9,7 @@ from pathlib import Path
 import click
 
 from ppcfetch.archive.pace import Lane, read_plan
+from ppcfetch.archive.postgres.failing_hosts import read_failing_hosts
 from ppcfetch.archive.postgres.quota import read_quota
 from ppcfetch.catalogue.backlog import read_awaited_models, read_backlog, read_transcriber
 from ppcfetch.catalogue.words import describe_scope
@@ -33,6 +34,7 @@ from ppcfetch.operations.doctor import (
     finding_of_verification,
     findings_of_alarms,
     findings_of_failed_checks,
+    findings_of_preview_hosts,
     findings_of_queue,
 )
 from ppcfetch.operations.ledger import differences
@@ -120,6 +122,8 @@ def _print_all(services: CommandServices, settings: Settings, *, as_json: bool) 
         _print_egresses(services, settings, as_json=False)
     for chore in failed_chores(services.reading):
         click.echo(f"sweep: {chore}", err=True)
+    for finding in findings_of_preview_hosts(services.catalogue.read(read_failing_hosts)):
+        click.echo(f"{finding.check}: {finding.found}; {finding.advice}", err=True)
     running = services.catalogue.read(read_running_releases)
     if running.problem:
         click.echo(f"deploy: {running.problem}; {running.advice}", err=True)
@@ -261,6 +265,7 @@ def _examine(services: CommandServices, settings: Settings) -> list[Finding]:
     if quota := read(read_quota):
         findings.append(finding_of_plan(quota))
     findings.extend(findings_of_failed_checks(read(read_dead_groups)))
+    findings.extend(findings_of_preview_hosts(read(read_failing_hosts)))
     last = read(last_verification)
     source = find_source(settings)
     if last or not (source.is_invented or source.is_billed):

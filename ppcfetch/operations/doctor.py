@@ -6,6 +6,7 @@ from enum import StrEnum
 
 from ppcfetch.archive.advice import Advice, advice_for
 from ppcfetch.archive.egress import EgressFacts
+from ppcfetch.archive.postgres.failing_hosts import FailingHost
 from ppcfetch.catalogue.backlog import Transcriber
 from ppcfetch.content.model import install_command, missing_part
 from ppcfetch.fetching.refresh.fetch import WALK
@@ -221,6 +222,17 @@ def finding_of_egresses(egresses: Sequence[EgressFacts]) -> Finding:
         advice = _advice_for_all(egress.why for egress in egresses) or "nothing, if this passes"
         return warn("archive", "; ".join(slow), advice)
     return good("archive", f"egresses: {len(egresses)}, none is paused")
+
+
+def findings_of_preview_hosts(failing: Sequence[FailingHost]) -> Iterator[Finding]:
+    """Name each host from which no pictures or words of ads arrive."""
+    for host in failing:
+        yield warn(
+            "previews",
+            f"all {host.failures:,} requests to {host.host} since {host.since:%Y-%m-%d %H:%M} UTC"
+            " have failed, so its ads get no words or pictures",
+            "allow this host in your firewall, proxy or ad blocker: see docs/requests.md",
+        )
 
 
 def findings_of_failed_checks(dead: Sequence[DeadGroup]) -> Iterator[Finding]:

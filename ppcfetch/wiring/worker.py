@@ -10,6 +10,7 @@ from ppcfetch.archive.ad import PreviewKind
 from ppcfetch.archive.egress import Proxy
 from ppcfetch.archive.only_country import allowed_placements
 from ppcfetch.archive.pace import Lane
+from ppcfetch.archive.postgres.failing_hosts import HostFailures
 from ppcfetch.archive.preview.client import PreviewClient
 from ppcfetch.archive.sources.source import Feature
 from ppcfetch.archive.transport import Transport
@@ -243,12 +244,15 @@ def _previews(tools: Tools, limiters: Limiters) -> PreviewAccess:
     """Return the way to previews, whose hosts have rate limits of their own."""
     settings = tools.settings
     source = find_source(settings)
+    failures = HostFailures(tools.database, tools.clock)
     client = PreviewClient(
         source.preview_address and tools.addresses.archive,
         proxies=settings.ways,
         connect=tools.connect,
         on_extra=limiters[Lane.PICTURES].charge,
         pictures=PictureCache(tools.database).get,
+        on_response=failures.answered,
+        on_failure=failures.failed,
     )
     tools.stack.callback(client.close)
     rate = settings.pictures_per_second
