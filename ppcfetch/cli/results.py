@@ -12,6 +12,7 @@ import click
 from ppcfetch.archive.placements import parse_platform
 from ppcfetch.catalogue.export import FileFormat, Selection, harmless
 from ppcfetch.catalogue.overview import BATCH, DomainRow, checked_domains, read_rows
+from ppcfetch.catalogue.partial import read_partly_read
 from ppcfetch.catalogue.period import Period
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.cli.import_list import print_reading, reading
@@ -88,7 +89,8 @@ def export(
 ) -> None:
     """Write the stored ads of DOMAIN to standard output. Nothing is requested from the archive.
 
-    Write days like 2026-11-30. Standard error says for how many ads a filter is not known.
+    Write days like 2026-11-30. Standard error says for how many ads a filter is not known, and of
+    which domains only the newest ads were read.
     """
     if [domain is not None, list_id is not None, every].count(True) != 1:
         raise click.UsageError("name a domain, or use --list N or --all")
@@ -111,6 +113,9 @@ def export(
             sys.stdout.buffer.writelines(chain([start], parts))
         for gap in services.catalogue.export_gaps(selections):
             click.echo(gap, err=True)
+        targets = None if every else [target for target in wanted if target]
+        for partly_read in services.catalogue.read(read_partly_read, targets):
+            click.echo(str(partly_read), err=True)
 
 
 def _short(row: DomainRow) -> dict[str, object]:

@@ -31,6 +31,13 @@ class Answer(BaseModel):
     model_config = ConfigDict(frozen=True)
 
 
+_IsPartial = Annotated[
+    bool,
+    Field(
+        description="true if only the newest ads were read, because no check is complete or the"
+        " latest has stopped at its ceiling"
+    ),
+]
 RunningAds = Annotated[
     int | None,
     Field(description="ads shown within 3 days of the last check; null: not counted yet"),
@@ -103,6 +110,7 @@ class Domain(Answer):
     taken_down_on: date | None = Field(
         default=None, description="day of a takedown that lasts; only ads shown later are active"
     )
+    is_partial: _IsPartial = False
     only_country: _OnlyCountry = None
 
 
@@ -157,6 +165,9 @@ class Coverage(Answer):
         description="ads without a first or last day; they are listed unless the other rules it out"
     )
     is_cut: bool = Field(description="true if counting stopped early, so that `ads` may be too low")
+    platform_looked_up_at: datetime | None = Field(
+        default=None, description="the oldest look-up that has ruled an ad out; null if unknown"
+    )
 
 
 class Ads(Answer):
@@ -167,6 +178,7 @@ class Ads(Answer):
     coverage: Coverage | None = Field(
         default=None, description="null without `from`, `to` and `platform`"
     )
+    is_partial: _IsPartial = False
 
 
 class CheckState(StrEnum):
@@ -241,6 +253,7 @@ class AllAds(Answer):
     """What checks of an advertiser as a whole have found."""
 
     checked_at: datetime | None = Field(description="end of the last complete check")
+    is_partial: _IsPartial = False
     running_ads: RunningAds = None
     active: Active
     new: New
@@ -302,6 +315,7 @@ class LookedUp(Answer):
     domain: str | None
     problem: str | None = Field(description="why it is not a domain")
     checked_at: datetime | None = None
+    is_partial: _IsPartial = False
     running_ads: RunningAds = None
     active: int | None = None
     new: int | None = None

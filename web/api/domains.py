@@ -9,6 +9,7 @@ from flask import url_for
 from ppcfetch.catalogue.ads import read_page_token
 from ppcfetch.catalogue.figures import Figures
 from ppcfetch.catalogue.overview import BATCH, DomainRow, read_rows
+from ppcfetch.catalogue.partial import read_partly_read
 from ppcfetch.catalogue.period import Period
 from ppcfetch.catalogue.views import DomainQuery
 from ppcfetch.catalogue.wordings import by_wording
@@ -67,6 +68,7 @@ def get_domain(domain: str) -> Domain:
         advertisers=[advertiser_of(payer) for payer in page.payers],
         wordings=[wording_of(same) for same in with_faces(page, said[:WORDINGS])],
         only_country=site().only_country,
+        is_partial=bool(services().catalogue.read(read_partly_read, [page.domain])),
         words_known=page.choice.with_words,
         taken_down_on=page.as_of.taken_down_on if page.as_of else None,
     )
@@ -106,6 +108,7 @@ def ads_of(target: DomainName, question: AdFilter) -> Ads:
     return Ads(
         ads=with_details(found.ads),
         next=found.older,
+        is_partial=bool(services().catalogue.read(read_partly_read, [target])),
         coverage=_coverage(asked) if period or asked.platform else None,
     )
 
@@ -118,6 +121,7 @@ def _coverage(asked: DomainQuery) -> Coverage:
         platform_known=found.known,
         undated=found.undated,
         is_cut=found.is_cut,
+        platform_looked_up_at=found.absences[0].looked_up_at if found.absences else None,
     )
 
 
@@ -194,9 +198,10 @@ def look_up(question: ManyDomains) -> LookedUpDomains:
         for start in range(0, len(wanted), BATCH)
         for row in services().catalogue.read(read_rows, wanted[start : start + BATCH])
     }
+    partial = {found.target for found in services().catalogue.read(read_partly_read, wanted)}
     return LookedUpDomains(
         domains=[
-            _row(given, rows[names[given].name])
+            _row(given, rows[names[given].name], is_partial=names[given] in partial)
             if given in names
             else LookedUp(given=given, domain=None, problem=problems[given])
             for given in question.domains
@@ -241,9 +246,10 @@ def _reply(fetch: Fetch, status: int) -> Reply:
     )
 
 
-def _row(given: str, row: DomainRow) -> LookedUp:
+def _row(given: str, row: DomainRow, *, is_partial: bool) -> LookedUp:
     return LookedUp(
         given=given,
+        is_partial=is_partial,
         domain=row.domain,
         problem=None,
         checked_at=row.checked_at,

@@ -4,6 +4,7 @@ from dataclasses import replace
 
 from ppcfetch.archive.ad import Advertiser as Profile
 from ppcfetch.catalogue.figures import Figures
+from ppcfetch.catalogue.partial import read_partly_read
 from ppcfetch.catalogue.views import DomainPage, DomainQuery
 from ppcfetch.catalogue.words import describe_no_ads
 from ppcfetch.domains.targets import parse_advertiser
@@ -63,6 +64,7 @@ def _all_ads(page: DomainPage) -> AllAds:
     return AllAds(
         **numbers_of(sum(page.figures.values(), Figures())),
         checked_at=page.freshness.checked_at,
+        is_partial=bool(services().catalogue.read(read_partly_read, [page.domain])),
         ads=page.ads,
         running_ads=page.running_ads,
         named_domains=[

@@ -9,6 +9,7 @@ from flask import Response, request
 from ppcfetch.catalogue.cohort import Cohort
 from ppcfetch.catalogue.export import FileFormat, Selection
 from ppcfetch.catalogue.figures import Shown
+from ppcfetch.catalogue.partial import read_partly_read
 from ppcfetch.days import archive_today
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
@@ -45,6 +46,7 @@ def download_ads(domain: DomainName, file_format: FileFormat) -> Response:
         platform=query.platform,
         site=site().address,
     )
+    which = "newest-ads" if services().catalogue.read(read_partly_read, [domain]) else "ads"
     if not _free.acquire(blocking=False):
         raise NotAllowedNow(_("Other downloads are running. Please try again in a minute."))
     with ExitStack() as stack:
@@ -54,6 +56,6 @@ def download_ads(domain: DomainName, file_format: FileFormat) -> Response:
         # What fails before the first part gets a page that says so.
         response = Response(chain([start + next(parts, b"")], parts), mimetype=TYPES[file_format])
         response.call_on_close(stack.pop_all().close)
-    name = f"{domain.name}-ads.{file_format}"
+    name = f"{domain.name}-{which}.{file_format}"
     response.headers["Content-Disposition"] = f"attachment; filename={name}"
     return response

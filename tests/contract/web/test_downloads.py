@@ -13,3 +13,22 @@ def test_nothing_measures_a_download_before_it_is_sent(site, who):
 
     assert response.text.count("\n") == 3
     assert not {"ETag", "Content-Length"} & set(response.headers.keys())
+
+
+@pytest.mark.parametrize(
+    ("change", "is_partial"),
+    [
+        ("UPDATE domains SET checked_at = now()", False),
+        ("UPDATE domains SET checked_at = NULL, complete_fetch_id = NULL", True),
+        ("UPDATE fetches SET needs_consent = true, state = 'partial'", True),
+    ],
+)
+def test_files_and_the_api_say_when_only_the_newest_ads_were_read(site, change, is_partial):
+    site.store(a_fetch(), ads=[an_ad(0)], count=1)
+    site.run(change)
+    browser = site.visitor()
+
+    with browser.get(f"{ADDRESS}/ads.csv") as file:
+        assert file.headers["Content-Disposition"].endswith("-newest-ads.csv") is is_partial
+    for path in ("", "/ads"):
+        assert browser.get(f"/api/v1{ADDRESS}{path}").json["is_partial"] is is_partial
