@@ -53,7 +53,7 @@ setup: .venv/runtime.stamp ## change from the demo to real ads, your own account
 	@exec $(BIN)/ppcfetch setup
 
 test: .venv/dev.stamp ## run the tests, or those of a folder (T=tests/unit/queue), or a file with its proofs; also at another time (WHEN=2028-01-01T12:00)
-	@$(PYTEST) $(T) $(if $(T_HAS_FILE),-m "not bench",$(PARALLEL) --ignore tests/bench -m "not proof")
+	@$(PYTEST) $(T) $(if $(T_HAS_FILE),-m "not bench",$(PARALLEL) --ignore tests/bench -m "quick or not proof")
 
 proof: $(PROOF_NEEDS) ## run the long tests: crashes, chaos, deployments, sabotage, Debian's Redis
 	@$(PYTEST) $(PARALLEL) -m "proof or hypothesis" --hypothesis-profile thorough

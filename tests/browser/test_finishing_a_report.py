@@ -13,6 +13,8 @@ from tests.contract.web.test_offers import GONE, RIVAL, store_agency
 from tests.contract.web.test_report_edits import RANGE
 from tests.support.tiers import first_only
 
+pytestmark = pytest.mark.proof
+
 _WORDS = """sheet => {
   const copy = sheet.cloneNode(true)
   copy.querySelectorAll(".editing").forEach(one => one.remove())
@@ -130,7 +132,6 @@ def test_a_link_that_is_asked_for_while_typing_has_no_row_that_was_not_read(open
     expect(page.locator(".view")).to_contain_text("Hold prices")
 
 
-@pytest.mark.proof
 def test_a_slow_or_failed_update_and_a_large_logo_lose_nothing(open_form):
     page, held = open_form(), []
     page.route(f"**{FORM}", lambda route: held.append(route), times=1)  # noqa: PLW0108

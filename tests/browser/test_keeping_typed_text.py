@@ -14,6 +14,8 @@ from tests.contract.web.test_offers import store_agency
 from tests.contract.web.test_report_drafts import STORED
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
+
 _LEAVE_TAB = "document.dispatchEvent(new Event('visibilitychange'))"
 """Saves without the pause after typing. A headless browser hides no tab."""
 _COMMENTS = "SELECT first_day || '/' || last_day, draft ->> 'comment' FROM report_drafts"
@@ -171,7 +173,6 @@ STEPS = (
 )
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize("seed", range(3))
 def test_no_order_of_steps_loses_a_text(open_form, site, address, seed):
     author = Author(open_form(), site, address)
@@ -186,7 +187,6 @@ def test_no_order_of_steps_loses_a_text(open_form, site, address, seed):
     assert [word for word in author.periods if word not in saved + shown] == []
 
 
-@pytest.mark.proof
 def test_long_typing_is_saved_and_leaving_with_unsaved_text_asks(open_form, site):
     page = open_form()
     comment(page).focus()
@@ -207,7 +207,6 @@ def test_long_typing_is_saved_and_leaving_with_unsaved_text_asks(open_form, site
     assert typed == "a " * typed.count("a") + "end"
 
 
-@pytest.mark.proof
 def test_typing_during_an_update_replaces_another_tabs_text_in_the_open(open_form, address):
     page, held = open_form(), []
     other = page.context.new_page()
@@ -226,6 +225,7 @@ def test_typing_during_an_update_replaces_another_tabs_text_in_the_open(open_for
     assert violations(page) == []
 
 
+@pytest.mark.quick
 def test_typed_dates_show_their_draft_and_outlast_a_reload(open_form, site):
     page, recent = open_form(), Period.until(archive_today())
     comment(page).fill("Recent")
@@ -240,7 +240,6 @@ def test_typed_dates_show_their_draft_and_outlast_a_reload(open_form, site):
     assert dict(site.run(_COMMENTS))[f"{recent.first}/{recent.last}"] == "Recent"
 
 
-@pytest.mark.proof
 def test_without_scripts_text_survives_signing_in_and_back_undoes_nothing(open_form, site, address):
     page = open_form(java_script_enabled=False)
     comment(page).fill("First")

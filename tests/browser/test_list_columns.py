@@ -1,8 +1,11 @@
 """Columns that are ticked in a list's preview are never ignored."""
 
+import pytest
 from playwright.sync_api import expect
 
 from tests.browser.test_site_in_a_browser import sign_in
+
+pytestmark = pytest.mark.proof
 
 TABLE = """Company,Website,Main competitor
 Halfmoon,halfmoon-boots.example,bücherstube.example

@@ -19,6 +19,8 @@ from tests.support.site import ADA, ADDRESS, ADVERTISER, DOMAIN, NOW, PASSWORD, 
 from tests.support.tiers import sample
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
+
 RUNNING = a_fetch(
     FetchState.ACTIVE,
     id=42,
@@ -119,7 +121,6 @@ def requests(site: Site) -> int:
 
 
 @pytest.mark.timeout(1200)
-@pytest.mark.proof
 @pytest.mark.parametrize("who", RULES)
 def test_every_page_is_accessible_and_loads_nothing_from_other_sites(
     window: Window, site: Site, address: str, *, who: str
@@ -187,7 +188,6 @@ def test_a_stale_page_requests_a_refresh_and_fills_during_the_fetch(
 
 
 @pytest.mark.parametrize("width", [1200, 390])
-@pytest.mark.proof
 def test_nothing_moves_when_the_bar_changes_and_each_state_is_announced_once(
     window: Window, site: Site, address: str, width: int
 ) -> None:
@@ -214,7 +214,6 @@ def test_nothing_moves_when_the_bar_changes_and_each_state_is_announced_once(
     assert page.locator("[hx-get]").count() == 0
 
 
-@pytest.mark.proof
 def test_on_a_phone_visitors_see_no_space_for_buttons_they_do_not_have(
     window: Window, site: Site, address: str
 ) -> None:
@@ -244,7 +243,6 @@ def test_on_a_phone_visitors_see_no_space_for_buttons_they_do_not_have(
         f"/ads/{ADVERTISER}/{ADS[1].creative_id}",
     ],
 )
-@pytest.mark.proof
 def test_tables_fit_on_a_phone(window: Window, site: Site, address: str, path: str) -> None:
     store(site)
     page = window(390)
@@ -260,7 +258,6 @@ def test_tables_fit_on_a_phone(window: Window, site: Site, address: str, path: s
     assert wrapped == 0
 
 
-@pytest.mark.proof
 def test_a_page_without_ads_fills_and_then_keeps_its_content(
     window: Window, site: Site, address: str
 ) -> None:
@@ -282,7 +279,6 @@ def test_a_page_without_ads_fills_and_then_keeps_its_content(
     assert watched.complaints == []
 
 
-@pytest.mark.proof
 def test_a_stale_page_requests_a_refresh_once_and_not_again_after_it_was_stopped(
     window: Window, site: Site, address: str
 ) -> None:
@@ -304,7 +300,6 @@ def test_a_stale_page_requests_a_refresh_once_and_not_again_after_it_was_stopped
     wait_until(lambda: requests(site), describe="the button has requested a refresh")
 
 
-@pytest.mark.proof
 def test_everything_works_without_scripts(window: Window, site: Site, address: str) -> None:
     store(site, LONG_AGO, ads=[an_ad(number) for number in range(30)])
     page = window(java_script_enabled=False)
@@ -344,7 +339,6 @@ def test_a_filter_applies_at_once_but_waits_for_who_uses_keys(
     assert requests(site) == 0
 
 
-@pytest.mark.proof
 def test_the_chosen_colours_stay(window: Window, address: str) -> None:
     page = window(color_scheme="light")
     page.goto(address)
@@ -362,7 +356,6 @@ def test_the_chosen_colours_stay(window: Window, address: str) -> None:
     expect(page.get_by_role("button", name="Dark")).to_have_attribute("aria-pressed", "true")
 
 
-@pytest.mark.proof
 def test_a_domain_is_found_with_the_keyboard_then_printed_and_an_ad_copied(
     window: Window, site: Site, address: str
 ) -> None:

@@ -11,6 +11,8 @@ from tests.e2e.deployment import SLOW_PAGE_MS
 from tests.e2e.loopback import ask
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
+
 DOMAIN = "ads-200000.example"
 TOKEN = "token-for-the-metrics-" + "x" * 20
 
@@ -72,7 +74,6 @@ def test_a_kill_is_logged_and_counted_and_a_deploy_is_not(deployment):
     assert deployment.run("worker", "--pool", "interactive", "--check")[0] == 0
 
 
-@pytest.mark.proof
 def test_a_worker_that_has_missed_a_heartbeat_is_silent_and_not_alive(deployment):
     deployment.start_worker(PPCFETCH_LEASE_SECONDS="600", PPCFETCH_STALL_SECONDS="1800").signal(
         signal.SIGSTOP

@@ -8,12 +8,15 @@ from tests.e2e.deployment import SHORT_LEASES, SLOW_PAGE_MS, Deployment, assert_
 from tests.support.waiting import wait_until
 from workers.main import EXIT_SECOND_SIGNAL
 
+pytestmark = pytest.mark.proof
+
 DOMAIN = "ads-2350.example"
 PAGES = 24
 LAP = 1
 """After several pages, the first one is read again."""
 
 
+@pytest.mark.quick
 def test_a_click_on_a_stale_page_ends_in_the_whole_truth(deployment: Deployment) -> None:
     """Site, stream, worker and archive work together, and every field is right."""
     visitor = deployment.visitor()
@@ -53,7 +56,6 @@ def test_kill_9_in_the_middle_repeats_at_most_one_page(deployment: Deployment) -
     assert_truth(deployment, DOMAIN)
 
 
-@pytest.mark.proof
 def test_after_sigterm_another_worker_continues_at_once(deployment: Deployment) -> None:
     """No lease has to expire, no start is counted, and the worker exits with 0."""
     visitor = deployment.visitor()
@@ -77,7 +79,6 @@ def test_after_sigterm_another_worker_continues_at_once(deployment: Deployment) 
     assert_truth(deployment, DOMAIN)
 
 
-@pytest.mark.proof
 def test_a_long_page_is_stored_after_sigterm(deployment: Deployment) -> None:
     """Heartbeats continue until then, so no other worker takes the job from the one that stops."""
     visitor = deployment.visitor()
@@ -98,7 +99,6 @@ def test_a_long_page_is_stored_after_sigterm(deployment: Deployment) -> None:
     assert_truth(deployment, "ads-150.example")
 
 
-@pytest.mark.proof
 def test_a_second_sigterm_ends_a_worker_at_once_and_loses_nothing(deployment: Deployment) -> None:
     """The start was given back before, so it does not count against the job."""
     visitor = deployment.visitor()

@@ -14,9 +14,12 @@ from tests.contract.activity.rival import days
 from tests.contract.pages_rig import rows
 from tests.contract.tracking.events.events_rig import SHOES
 
+pytestmark = pytest.mark.proof
+
 TEXT, VIDEO = AdFormat.TEXT, AdFormat.VIDEO
 
 
+@pytest.mark.quick
 def test_an_ad_counts_until_three_days_after_its_last_showing_on_every_day(rival):
     rival.runs(2, days(-500))
     rival.runs(1, days(-10, -3), VIDEO)
@@ -185,6 +188,7 @@ def test_counting_in_parts_gives_the_same(rival):
     assert in_parts == whole
 
 
+@pytest.mark.quick
 def test_a_short_check_of_a_large_domain_leaves_its_summary_and_previews_to_the_sweep(rival):
     done = "SELECT FROM domain_summaries UNION ALL SELECT FROM jobs WHERE kind = 'previews'"
     rival.check(0, rival.ad(1, -5, 0))

@@ -22,6 +22,8 @@ from tests.contract.operations.test_alarms import problems
 from tests.support.archives.emulated import behave, running_emulator
 from tests.support.tiers import sample
 
+pytestmark = pytest.mark.proof
+
 MINUTE, HOUR, DAY = timedelta(minutes=1), timedelta(hours=1), timedelta(days=1)
 REFUSED = ArchiveBlocked("the archive refuses this address (403)")
 PERMIT = Permit(DIRECT)
@@ -58,7 +60,6 @@ BLOCKS = [
 ]
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize("case", sample(BLOCKS[:1], soak=BLOCKS))
 def test_a_block_of_a_day_costs_at_most_ten_requests_and_loses_nothing(worker, postgres, case):
     fault, kinds, forgets = case
@@ -98,6 +99,7 @@ def test_a_block_of_a_day_costs_at_most_ten_requests_and_loses_nothing(worker, p
         (Lane.SCRIPTS, Pool.BULK, 1.025, 2.5),
     ],
 )
+@pytest.mark.quick
 def test_the_default_pace_after_a_quiet_hour(worker, lane, pool, *, burst, seconds):
     turn(worker, lane, pool)
     worker.sleep(3600)
@@ -192,6 +194,7 @@ def test_the_archive_may_ask_for_a_longer_rest(worker):
 
 
 @pytest.mark.parametrize("error", [ArchiveUnavailable("timeout"), ProxyFailed("407")])
+@pytest.mark.quick
 def test_other_failures_are_no_block(worker, error):
     block(worker, error=error)
 
@@ -216,6 +219,7 @@ def test_each_egress_has_its_own_rest(worker):
     assert (worker.pace().per_second, worker.pace().continues_at) == (0.2, None)
 
 
+@pytest.mark.quick
 def test_the_daily_budget_keeps_shares_for_what_is_more_urgent(worker, postgres):
     def allowed(lane, pool):
         forget(worker, requests_per_day=10)
@@ -241,6 +245,7 @@ def test_the_daily_budget_keeps_shares_for_what_is_more_urgent(worker, postgres)
     assert spent.sentence.endswith(f"{day + DAY:%Y}, 00:00 UTC.")
 
 
+@pytest.mark.quick
 def test_an_estimate_includes_the_days_that_the_budget_takes():
     pace = Pace(0.2, per_day=720, left_today=12, until_midnight=2 * HOUR)
 
@@ -293,6 +298,7 @@ def test_jobs_in_line_are_work_that_needs_a_worker_and_has_to_move(worker, comma
     assert commands.json("status")[0]["waiting_for_turn"] == 1
 
 
+@pytest.mark.quick
 def test_a_block_is_one_alarm_that_names_the_next_try(worker, commands, postgres):
     postgres.queued()
     postgres.passes(5 * MINUTE)
@@ -306,6 +312,7 @@ def test_a_block_is_one_alarm_that_names_the_next_try(worker, commands, postgres
     assert f"{worker.pace().continues_at:%H:%M} UTC" in found["archive_away"]
 
 
+@pytest.mark.quick
 def test_verification_respects_a_block_and_ends_it(worker, commands):
     with running_emulator() as emulator:
         worker.start(archive_url=emulator.url)
@@ -344,7 +351,6 @@ def test_one_forbidden_preview_rests_the_others_only_once(worker, postgres, faul
     assert postgres.run("SELECT state FROM ad_content") == [("read",)]
 
 
-@pytest.mark.proof
 def test_403_for_all_previews_is_still_a_block(worker, postgres):
     for kind in (PICTURES, SCRIPTS):
         worker.emulator.calls.behave(kind, Behaviour(fault="forbidden_403"))
@@ -356,7 +362,6 @@ def test_403_for_all_previews_is_still_a_block(worker, postgres):
     assert len(worker.emulator.calls.requests()["others"]) <= 20
 
 
-@pytest.mark.proof
 def test_domains_stay_in_line_while_the_hosts_of_previews_are_down(worker, postgres):
     for kind in (PICTURES, SCRIPTS):
         worker.emulator.calls.behave(kind, Behaviour(fault="unavailable_503"))

@@ -16,6 +16,8 @@ from ppcfetch.archive.wire.names import read_suggestions
 from tests.support.archives.emulated import NOW, running_emulator
 from tests.support.tiers import first_only
 
+pytestmark = pytest.mark.proof
+
 BROKEN = [
     (SEARCHES, "empty_page", "answer"),
     (SEARCHES, "wrong_shape", "answer"),
@@ -84,6 +86,7 @@ def test_everything_holds_for_the_emulator(emulator: EmulatorServer, oddity) -> 
     assert journal.requests <= MAX_REQUESTS - 5  # some are left for ads that are gone
 
 
+@pytest.mark.quick
 def test_every_line_has_a_fault_that_breaks_it() -> None:
     assert {line.name for line in LINES} == {name for _, _, name in BROKEN}
 
@@ -112,6 +115,7 @@ def test_once_the_archive_refuses_us_it_is_left_alone(emulator: EmulatorServer) 
     assert journal.requests == 2
 
 
+@pytest.mark.quick
 def test_no_kept_answer_names_an_advertiser(emulator):
     emulator.calls.behave_well()
 

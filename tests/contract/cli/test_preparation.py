@@ -30,6 +30,8 @@ from ppcfetch.wiring.addresses import DEMO_CLIENT, DEMO_EMAIL, DEMO_LIST, DEMO_R
 from tests.contract.cli.commands_rig import Commands
 from tests.contract.content.content_rig import Bell
 
+pytestmark = pytest.mark.proof
+
 NOWHERE = "http://127.0.0.1:1"
 WATCHED = """
 SELECT email, name, domain, is_rival FROM lists JOIN list_domains ON list_id = lists.id
@@ -69,6 +71,7 @@ def folder(commands, tmp_path):
     os.close(lock)
 
 
+@pytest.mark.quick
 def test_a_new_folder_gets_a_watched_list_once_and_no_news_but_from_checks(folder):
     folder.start()
     folder.assert_ready()
@@ -109,6 +112,7 @@ def test_a_folder_that_somebody_has_used_gets_no_list(folder, account):
     assert (DEMO_CLIENT,) not in folder.run("SELECT domain FROM fetches")
 
 
+@pytest.mark.quick
 def test_a_folder_for_real_ads_gets_nothing_even_if_it_is_started_with_the_emulator(folder):
     folder.start(is_real=True)
     folder.run("DELETE FROM users RETURNING id")
@@ -197,6 +201,7 @@ def test_a_lock_is_waited_for_and_said_and_the_demo_is_set_up_once(folder):
     ("limit", "statement", "cause"),
     [("lock_timeout", "LOCK users", "55P03"), ("statement_timeout", "SELECT pg_sleep(9)", "57014")],
 )
+@pytest.mark.quick
 def test_waiting_ends_with_the_cause(commands, limit, statement, cause):
     engine, said = commands.database.engine, []
 
@@ -212,6 +217,7 @@ def test_waiting_ends_with_the_cause(commands, limit, statement, cause):
     assert said == []
 
 
+@pytest.mark.quick
 def test_a_database_that_refuses_connections_is_not_waited_for():
     step = partial(migrate.revision, "postgresql://ppcfetch@127.0.0.1:1/ppcfetch")
 

@@ -24,6 +24,8 @@ from tests.support.archives.emulated import behave, running_emulator, truth
 from tests.support.archives.sources import KEY, PROVIDERS, behave_as_provider, billed, settings_for
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
+
 
 @pytest.fixture
 def emulator(commands: Commands) -> Iterator[EmulatorServer]:
@@ -36,7 +38,6 @@ def emulator(commands: Commands) -> Iterator[EmulatorServer]:
         yield server
 
 
-@pytest.mark.proof
 def test_the_result_decides_the_exit_code_and_doctor_repeats_it(
     commands: Commands, emulator: EmulatorServer, tmp_path: Path
 ) -> None:
@@ -67,6 +68,7 @@ def test_the_result_decides_the_exit_code_and_doctor_repeats_it(
 @pytest.mark.parametrize(
     ("fault", "after"), [("captcha_redirect", 0), ("json_429", 3), ("empty_object", 0)]
 )
+@pytest.mark.quick
 def test_a_block_is_called_a_block_and_raises_no_alarm(commands, emulator, fault, after):
     behave(emulator, fault=fault, after_calls=after)
 
@@ -105,7 +107,6 @@ def verify_if_due(settings, engine, *, is_allowed=True):
         Verifier(settings, engine, limiters, SystemClock()).run()
 
 
-@pytest.mark.proof
 def test_workers_verify_once_then_weekly_while_they_check_and_after_a_job_has_died(
     commands: Commands, emulator: EmulatorServer
 ) -> None:

@@ -25,6 +25,8 @@ from tests.contract.database_rig import LEASE
 from tests.contract.operations.test_alarms import all_causes, problems
 from tests.support.servers.embedded import libpq
 
+pytestmark = pytest.mark.proof
+
 NEEDS_A_LATER_RELEASE = """
 INSERT INTO facts VALUES ('oldest release', '{"version": "99.0.0", "revision": "9999"}')
 ON CONFLICT (name) DO UPDATE SET value = excluded.value
@@ -47,6 +49,7 @@ def site(url, name=SITE_CONNECTION):
     return psycopg.connect(libpq(url), application_name=name)
 
 
+@pytest.mark.quick
 def test_the_schema_still_lets_0_9_0_work(databases):
     url = databases.migrated()
     with maintenance_engine(url).connect() as connection:
@@ -111,6 +114,7 @@ def test_mixed_releases_become_an_alarm_after_a_day(commands):
     ],
     ids=["previous", "too old", "cannot stand aside", "stands aside"],
 )
+@pytest.mark.quick
 def test_an_upgrade_says_what_to_do_about_a_process(commands, needs, release, *, advice, is_alarm):
     commands.database.run(needs)
     start(commands, worker_of(release))

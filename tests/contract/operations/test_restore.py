@@ -18,6 +18,8 @@ from tests.support.servers.mail import mailbox
 from tests.support.site import ADA, OPERATOR, open_test_site, send
 from tests.support.source import ROOT
 
+pytestmark = pytest.mark.proof
+
 OF_0_9_0 = (ROOT / "tests/contract/releases/0.9.0.backup").read_bytes()
 TOPICS = ("accounts", "passwords", "keys", "subscriptions", "links", "Hide names", "sent again")
 SHOP = "shop.example"
@@ -62,6 +64,7 @@ def test_the_command_prints_the_checklist_and_records_the_restore(commands, empt
     assert copy.run("restore", "--check", "--drill", "-", content=OF_0_9_0).exit_code == 2
 
 
+@pytest.mark.quick
 def test_sessions_and_links_end(site):
     ada, link = site.signed_in(), f"/password/{site.services.links.create(ADA.id)}"
     site.services.address_changes.request(ADA.id, EmailAddress("new@mail.example"))
@@ -95,6 +98,7 @@ def test_the_console_of_a_drill_asks_for_no_worker(site):
     assert "Start one with" not in drill.signed_in(OPERATOR).get("/ops").text
 
 
+@pytest.mark.quick
 def test_a_drill_outlasts_its_notice_and_going_live_brings_that_back(commands):
     mark_restored(commands.database.engine, as_drill=True)
 
@@ -122,7 +126,6 @@ def test_going_live_passes_the_positions_of_a_later_restore(commands, engine, as
     assert given_out < commands.database.run("SELECT next_position()")[0][0] < 10**15
 
 
-@pytest.mark.proof
 def test_the_backup_of_a_drill_is_restored_for_real(commands, empty_database_url):
     mark_restored(commands.database.engine, as_drill=True)
     copy = replace(commands, database_url=empty_database_url)
@@ -157,7 +160,6 @@ def tell_of_a_stranger(url, redis_url, name, after):
         )
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize("release", ["this", "0.9.0"])
 def test_no_reader_misses_news_however_often_a_backup_is_restored(commands, databases, release):
     content = OF_0_9_0 if release == "0.9.0" else backup_of(commands.database_url)

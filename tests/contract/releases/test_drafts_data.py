@@ -8,6 +8,7 @@ from io import BytesIO
 from pathlib import Path
 
 import psycopg
+import pytest
 
 from ppcfetch.infrastructure.database.backup import restore
 from tests.contract.releases.test_data import assert_every_row_is_stored, tables
@@ -16,6 +17,8 @@ from tests.contract.web.test_offers import texts
 from tests.contract.web.test_report_edits import NAME, select
 from tests.support.servers.embedded import libpq
 from tests.support.site import BOB, open_test_site
+
+pytestmark = pytest.mark.proof
 
 BACKUP = Path(__file__).with_name("0.8.0-drafts.backup").read_bytes()
 NOVEMBER, DECEMBER = f"{FORM}?period=2026-11-01/2026-11-30", f"{FORM}?period=2026-12-01/2026-12-30"

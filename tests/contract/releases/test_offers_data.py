@@ -21,6 +21,8 @@ from tests.contract.tracking.over_time.conftest import product  # noqa: F401 - a
 from tests.contract.tracking.over_time.year.installation import DEFAULTS, Person
 from tests.support.logins import as_login
 
+pytestmark = pytest.mark.proof
+
 BACKUP = Path(__file__).with_name("0.6.0-offers.backup").read_bytes()
 _EVENTS = "SELECT id, position FROM events WHERE id <= :last ORDER BY id"
 

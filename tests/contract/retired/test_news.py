@@ -3,6 +3,8 @@
 from dataclasses import replace
 from datetime import timedelta
 
+import pytest
+
 from ppcfetch.retired import following, offers, wordings
 from ppcfetch.retired.inbox import read_followed, read_own_feed
 from ppcfetch.retired.messages import domain_data
@@ -26,9 +28,12 @@ from tests.support.site import ADA
 from tests.support.stored_events import store_event
 from tests.support.told import read_told
 
+pytestmark = pytest.mark.proof
+
 DAY = timedelta(days=1)
 
 
+@pytest.mark.quick
 def test_the_old_form_of_a_webhook_equals_the_one_made_of_events(engine):
     own, old_price = started(60, 1), started(60, 2, last_shown=ago(9))
     gone = started(60, 3, advertiser_id="AR02", last_shown=ago(38))
@@ -59,6 +64,7 @@ def test_the_old_form_of_a_webhook_equals_the_one_made_of_events(engine):
     assert headline(old[3], ago(0)).startswith("Shoes cut a price from $29")
 
 
+@pytest.mark.quick
 def test_more_new_ads_than_are_looked_at_are_still_counted(engine):
     checked(engine, 10, started(60, 1), started(12, 2))
     checked(engine, 1, *(started(3, number) for number in range(3, 10)))
@@ -91,6 +97,7 @@ def test_retired_statements_still_run(engine):
             assert found.all() == []
 
 
+@pytest.mark.quick
 def test_the_questions_about_one_headline_use_its_terms():
     discount, price = offers.amounts_of_offer(headline := "£10 off Boots From £59")
 

@@ -11,6 +11,8 @@ from ppcfetch.errors import DatabaseUnavailable
 from ppcfetch.infrastructure.database.engine import make_engine
 from tests.support.site import ADA, BOB, OPERATOR, PASSWORD, Site, send
 
+pytestmark = pytest.mark.proof
+
 NEW = "eleven quiet otters"
 
 
@@ -27,6 +29,7 @@ def sessions(site: Site) -> int:
     return len(site.run("SELECT FROM sessions"))
 
 
+@pytest.mark.quick
 def test_signing_in_leads_to_the_page_the_person_came_from(site: Site) -> None:
     browser = site.visitor()
 

@@ -16,6 +16,8 @@ from tests.contract.web.test_running_ads import select
 from tests.support.domain_page import latest_news
 from tests.support.site import BOB, send
 
+pytestmark = pytest.mark.proof
+
 SHOP = "oak.example"
 PAGE = f"/domains/{SHOP}"
 OWNER, AGENCY, RESELLER = (f"AR{number:020}" for number in (1, 2, 3))
@@ -90,6 +92,7 @@ def test_each_number_opens_exactly_its_ads(site, ada, window):
         assert len(browser.get(f"/api/v1{PAGE}/ads{query}").json["ads"]) == len(ads)
 
 
+@pytest.mark.quick
 def test_only_the_bare_page_starts_with_the_running_ads(ada):
     chosen = ".filters [selected]"
 

@@ -13,6 +13,8 @@ from tests.contract.database_rig import RealRig
 from tests.support.evidence import files_in, rows_in
 from tests.support.site import ADA, BOB, send
 
+pytestmark = pytest.mark.proof
+
 BRAND, LOOK_ALIKE = "/brands/wrenfield.example", "wrenfield-outlet.example"
 WITH_BRAND = ["Cheap WRENFÍELD boots", "<b>Wrenfield</b> sale", "Wrenfie1d parkas"]
 
@@ -61,6 +63,7 @@ def open_jobs(site):
     )
 
 
+@pytest.mark.quick
 def test_a_case_shows_and_packs_exactly_the_ads_with_the_brand(site, case):
     ada = site.signed_in()
     page = html.fromstring(ada.get(case).text)
@@ -100,7 +103,6 @@ def test_one_click_and_one_job_complete_the_ads_of_a_case(site, worker, case):
     assert site.services.catalogue.read(checks_left, ADA.id, 100) == before - 3
 
 
-@pytest.mark.proof
 def test_completing_stays_within_the_budget_and_ends_with_the_account(site, worker, case):
     used = 100 - site.services.catalogue.read(checks_left, ADA.id, 100)
     ada = site.variant(pages_per_day=used + 2).signed_in()
@@ -115,7 +117,6 @@ def test_completing_stays_within_the_budget_and_ends_with_the_account(site, work
     assert (open_jobs(site), site.run("SELECT FROM ad_details")) == ([], [])
 
 
-@pytest.mark.proof
 def test_a_look_alike_and_its_payer_are_one_case(site, worker):
     payer = advertises(site, worker, "Quay Trading", LOOK_ALIKE, saying=["Parkas"])
     advertises(site, worker, "Quay Trading", "quay.example", saying=["Ropes"])
@@ -134,6 +135,7 @@ def test_a_look_alike_and_its_payer_are_one_case(site, worker):
     assert site.run("SELECT FROM verdicts WHERE domain = 'wrenfield.example'") == []
 
 
+@pytest.mark.quick
 def test_the_payer_of_a_marked_look_alike_is_somebody_else_on_every_page(site, worker):
     payer = advertises(site, worker, "Quay Trading", LOOK_ALIKE, saying=["Parkas"])
     site.run("UPDATE ad_content SET display_url = NULL, business = NULL")
@@ -171,7 +173,6 @@ def test_a_sentence_that_ends_with_a_legal_form_has_one_full_stop(site, worker):
     assert "paid for by Quay Trading Pte. Ltd. " in page
 
 
-@pytest.mark.proof
 def test_an_advertiser_has_one_table_of_domains_and_is_marked_there(site, worker, case):
     ada, page = site.signed_in(), f"/advertisers/{case.rpartition('/')[2]}"
     worker.emulator.calls.archive.add(

@@ -15,7 +15,10 @@ from tests.contract.pages_rig import ad, fetched
 from tests.contract.web.test_offers import CLIENT, GONE, RIVAL, ago, store_agency, texts
 from tests.support.links import store_as_earlier
 from tests.support.site import ADA, BOB, send
+from tests.support.stored_once import store_once
 from tests.support.wordings import judge_now
+
+pytestmark = pytest.mark.proof
 
 FORM = "/lists/5/report"
 OAK, STRANGER = f"AR{1:020}", f"AR{9:020}"
@@ -54,7 +57,7 @@ def store_month(site, *, is_judged=True):
 
 @pytest.fixture
 def ada(site):
-    store_month(site)
+    store_once(site, store_month)
     return site.signed_in()
 
 
@@ -86,6 +89,7 @@ def save(browser, creative, note, **more):
     send(browser, f"/ads/{OAK}/{creative}/save", "/account", list="5", note=note, **more)
 
 
+@pytest.mark.quick
 def test_untouched_it_says_what_rivals_did_who_used_the_brand_and_shows_examples(site, ada):
     link, client = link_of(ada), site.visitor()
     first, ended, today = (archive_day(ago(days)) for days in (29, 20, 0))

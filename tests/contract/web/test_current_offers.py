@@ -27,8 +27,11 @@ from tests.contract.web.test_offers import (
 )
 from tests.support.links import store_as_earlier
 from tests.support.site import ADA
+from tests.support.stored_once import store_once
 from tests.support.wordings import judge_now
 from web.rendering.formatting import day_near
+
+pytestmark = pytest.mark.proof
 
 SHOP, PAYER = "ash.example", f"AR{7:020}"
 LIST = "/lists/5"
@@ -36,7 +39,7 @@ LIST = "/lists/5"
 
 @pytest.fixture
 def ada(site):
-    store_agency(site)
+    store_once(site, store_agency)
     return site.signed_in()
 
 
@@ -123,6 +126,7 @@ def test_list_report_and_link_show_the_best_of_each_kind_and_count_the_rest(site
         assert offered(browser, page, GONE) == {}
 
 
+@pytest.mark.quick
 def test_the_file_and_the_api_rank_within_one_currency_and_period(site, ada):
     prices = ("Mail Plans $9/mo", "Chat Plans $19/mo", "Desk Plans $90/year", "Ink Only €7")
     prices += ("Pens From £8",)
@@ -387,6 +391,7 @@ def test_a_cut_and_its_return_are_one_row_but_another_thing_at_that_price_is_no_
     assert "cut a price from £121 to £70" in texts(ada, LIST, "#summary")[0]
 
 
+@pytest.mark.quick
 def test_a_domains_page_strikes_out_an_old_amount_but_no_other_product(site, ada):
     store_shop(
         site,

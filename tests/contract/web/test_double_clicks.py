@@ -24,6 +24,8 @@ from tests.support.site import ADA, PASSWORD, send, token_in
 from tests.support.tiers import first_only
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
+
 FORMS = {
     name: route
     for name, route in ROUTES.items()
@@ -67,6 +69,7 @@ def test_the_second_copy_of_every_form_gets_the_first_answer_and_adds_nothing(si
     assert sent() == sent()
 
 
+@pytest.mark.quick
 def test_copies_that_arrive_together_all_show_the_codes_that_work(site):
     ada = site.signed_in()
     form, twins = turning_on(ada), [twin_of(site, ada) for _ in range(3)]
@@ -81,6 +84,7 @@ def test_copies_that_arrive_together_all_show_the_codes_that_work(site):
     assert is_signed_in(with_code(site, codes[0]))
 
 
+@pytest.mark.quick
 def test_only_the_same_form_from_the_same_browser_gets_the_answer(site):
     give_factor(site)
     ada, thief = after_password(site), after_password(site)

@@ -19,6 +19,8 @@ from tests.support.stored_events import store_event
 from tests.support.tiers import first_only
 from tests.support.wordings import judge_now
 
+pytestmark = pytest.mark.proof
+
 CLIENT, RIVAL, OAK, STRANGER = "fir.example", "oak.example", f"AR{1:020}", f"AR{2:020}"
 WAS, NOW = "<i>Tents $80", "<i>Tents $60"
 PLACES = Places("https://ppc.example", "https://ppc.example/stop")

@@ -11,6 +11,8 @@ from flask.testing import FlaskClient
 from tests.support.site import ADDRESS, BOB, NOW, Site, a_fetch, an_ad, send
 from tests.support.wordings import judge_now
 
+pytestmark = pytest.mark.proof
+
 ATOM = "{http://www.w3.org/2005/Atom}"
 DAY = timedelta(days=1)
 
@@ -56,6 +58,7 @@ def entries(browser: FlaskClient, address: str) -> list[tuple[str, str]]:
     ]
 
 
+@pytest.mark.quick
 def test_a_domain_has_a_feed_with_an_entry_for_each_check_with_news_and_for_its_wordings(
     site: Site,
 ) -> None:

@@ -21,6 +21,8 @@ from tests.support.site import ADA, ADDRESS, ADVERTISER, DOMAIN, OPERATOR, a_fet
 from tests.support.stored_events import store_event
 from tests.support.wordings import judge_now
 
+pytestmark = pytest.mark.proof
+
 CLIENT, RIVAL, GONE, UNCHOSEN = (f"{name}.example" for name in ("fir", "oak", "elm", "yew"))
 REPORT = "/lists/5/report"
 
@@ -103,6 +105,7 @@ def test_a_takedown_is_the_headline_everywhere_until_ads_return(site, worker):
         assert news[0].startswith("Ads are back: 1 ad")
 
 
+@pytest.mark.quick
 def test_a_takedown_leaves_the_figure_of_last_week_alone(site, worker):
     for days_ago in (20, 12, 3):
         advertise(worker, GONE, "Tents", days_ago)
@@ -251,6 +254,7 @@ def test_the_page_that_strangers_share_notices_a_new_event(site):
         ("from=9999-12-31&page=99999999999999999999", 200),
     ],
 )
+@pytest.mark.quick
 def test_history_takes_any_period(site, query, status):
     site.store(a_fetch(), ads=[an_ad(1)], count=1)
 

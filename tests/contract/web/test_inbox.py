@@ -21,6 +21,8 @@ from tests.support.suspects import (
     store_suspects,
 )
 
+pytestmark = pytest.mark.proof
+
 DAY = timedelta(days=1)
 AGENCY = {"advertiser_id": f"AR{5:020}", "advertiser_name": "Nine <Rivers>"}
 OLDER_NEW_ADS = """
@@ -76,6 +78,7 @@ def store_clients(site):
     store_list(site, DOMAIN.name, "tern.example")
 
 
+@pytest.mark.quick
 def test_an_empty_inbox_offers_the_three_jobs_and_nothing_of_others(site):
     store_suspects(site)
     bob = site.signed_in(BOB)

@@ -12,6 +12,8 @@ from tests.support.routes import NEW_PASSWORD, store_examples
 from tests.support.site import ADA, DOMAIN, OPERATOR, PASSWORD, send, token_in
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
+
 EVE = "eve@mail.example"
 
 
@@ -27,6 +29,7 @@ def invite(site, **fields):
     return send(site.signed_in(OPERATOR), "/ops/people", email=EVE, **fields)
 
 
+@pytest.mark.quick
 def test_an_invited_colleague_sees_the_teams_list_at_once(site):
     mails = []
     site.run("INSERT INTO lists (id, user_id, name, for_team) VALUES (5, 9, 'Client', true)")

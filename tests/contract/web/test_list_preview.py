@@ -9,6 +9,8 @@ from tests.support.routes import store_list
 from tests.support.site import DOMAIN, a_fetch, an_ad, send, token_in
 from tests.support.workbooks import xlsx
 
+pytestmark = pytest.mark.proof
+
 
 def preview(browser, file=None, **fields):
     form = {"csrf_token": token_in(browser.get("/lists/new").text), **fields}
@@ -39,6 +41,7 @@ def test_another_column_needs_no_second_upload_and_a_paste_is_kept(site):
     assert second.select_one("[name=name][required]")["value"] == "Clients"
 
 
+@pytest.mark.quick
 def test_a_file_that_cannot_be_read_is_not_hidden_by_a_paste(site):
     page = preview(site.signed_in(), b"%PDF-1.7", domains="ash.example")
 
@@ -74,6 +77,7 @@ def test_limits_and_doubts_are_named(site, content, said):
     assert said in preview(site.signed_in(), content).select_one("main .note").get_text()
 
 
+@pytest.mark.quick
 def test_a_mistake_that_is_typed_into_the_preview_is_reported(site):
     ada = site.signed_in()
 
@@ -82,6 +86,7 @@ def test_a_mistake_that_is_typed_into_the_preview_is_reported(site):
     assert "1 entry was left out. “oak.cmo”" in ada.get(created.location).text
 
 
+@pytest.mark.quick
 def test_a_file_that_is_too_large_gets_the_limit_and_advice(site):
     page = preview(site.signed_in(), b"x" * 2_300_000)
 

@@ -27,6 +27,8 @@ from tests.support.links import corrections_in
 from tests.support.routes import store_list
 from tests.support.site import ADA, BOB, send
 
+pytestmark = pytest.mark.proof
+
 CLIENT, RIVAL = "fernhill.example", "oak.example"
 OAK = {"advertiser_id": f"AR{1:020}", "advertiser_name": "Oak Ltd"}
 FERN = {"advertiser_id": f"AR{2:020}", "advertiser_name": "Fern Hill Ltd"}
@@ -62,6 +64,7 @@ def quoted(site, user=ADA, **span):
     return [(one.quote.text, one.ads) for one in found]
 
 
+@pytest.mark.quick
 def test_it_is_quoted_at_every_door_without_a_search(site, ada):
     jobs = site.run("SELECT id FROM jobs")
     say(site, 1)
@@ -125,6 +128,7 @@ def test_the_clients_first_check_adds_its_spelling(site, ada):
     assert quoted(site) == [("Better Than Fern Hill", 1)]
 
 
+@pytest.mark.quick
 def test_a_name_that_rivals_keep_writing_in_lower_case_is_only_offered(site, ada):
     fetched(site.engine, shown(9, FERN), domain=CLIENT)
     say(site, 0, "Solid oak tables. " * 10 + "Walk up the fern hill today")
@@ -221,6 +225,7 @@ def test_an_upgrade_finds_all_stored_mentions_and_announces_none(empty_database_
     assert tuple(found) == (201, 0)
 
 
+@pytest.mark.quick
 def test_a_report_has_only_the_ticked_words_and_opens_with_them(site, ada):
     say(site, 0)
     say(site, 1, "Fernhill Road Showroom")

@@ -18,6 +18,8 @@ from tests.support.site import ADA, ADDRESS, BOB, DOMAIN, NOW, OPERATOR, a_fetch
 from tests.support.stored_events import store_event
 from tests.support.suspects import store_suspects
 
+pytestmark = pytest.mark.proof
+
 STRANGER = f"AR{5:020}"
 WARNING = "Somebody else: Summit Resale has 1 new ad"
 DAY = timedelta(days=1)
@@ -85,6 +87,7 @@ def feed_of(site):
     return f"/watch/{site.services.visits.note(ADA.id).feed}.json"
 
 
+@pytest.mark.quick
 def test_a_warning_is_first_at_every_door_however_many_ads_and_domains(site, ada):
     store_warning(site)
     store_many(site, 60)
@@ -102,6 +105,7 @@ def test_a_warning_is_first_at_every_door_however_many_ads_and_domains(site, ada
     assert site.visitor().get(f"{ADDRESS}/new.json").json["items"][1]["title"] == "1 new ad"
 
 
+@pytest.mark.quick
 def test_what_a_page_leaves_out_is_counted_and_on_the_next(site, ada):
     store_many(site, 51, Kind.TAKEN_DOWN)
 
@@ -161,6 +165,7 @@ def test_the_api_has_pages_and_goes_on_after_a_position(site):
     assert program.get(f"/api/v1/news?after={'9' * 30}", headers=key).status_code == 422
 
 
+@pytest.mark.quick
 def test_lists_come_worst_first_and_each_links_its_rest(site, ada):
     store_warning(site)
     store_many(site, 21)
@@ -319,6 +324,7 @@ def attach_alert_to_team_list(site):
     site.services.lists.set_attached(1, ADA.id, DOMAIN, is_attached=True)
 
 
+@pytest.mark.quick
 def test_an_attached_alert_is_in_a_colleagues_inbox_and_feed_until_they_leave(site):
     attach_alert_to_team_list(site)
     bob, feed = site.signed_in(BOB), f"/watch/{site.services.visits.note(BOB.id).feed}.json"

@@ -21,7 +21,10 @@ from tests.support.past import ago
 from tests.support.routes import store_list
 from tests.support.site import ADA, BOB, send
 from tests.support.stored_events import store_event
+from tests.support.stored_once import store_once
 from tests.support.wordings import judge_now
+
+pytestmark = pytest.mark.proof
 
 CLIENT, RIVAL, GONE = "fir.example", "oak.example", "elm.example"
 FORMULA = '=HYPERLINK("x") <b>Now $5</b>'
@@ -64,7 +67,7 @@ def store_agency(site):
 
 @pytest.fixture
 def ada(site):
-    store_agency(site)
+    store_once(site, store_agency)
     return site.signed_in()
 
 
@@ -84,6 +87,7 @@ def rows_in(response):
     return list(csv.DictReader(StringIO(response.data.decode("utf-8-sig"))))
 
 
+@pytest.mark.quick
 def test_the_file_has_each_offer_once_with_its_state_and_values(ada):
     rows = rows_in(ada.get("/lists/5/offers.csv"))
 
@@ -152,6 +156,7 @@ def test_an_offer_is_not_called_new_until_the_older_ads_are_read_and_the_page_sa
     assert "more may follow" in ada.get("/lists/5").text
 
 
+@pytest.mark.quick
 def test_an_open_page_learns_that_reading_has_ended(site, ada):
     def poll():
         page = BeautifulSoup(ada.get("/lists/5").text, "lxml")
@@ -184,6 +189,7 @@ def test_a_new_list_already_has_the_styles_of_the_overview_that_an_update_brings
     assert styles() == before
 
 
+@pytest.mark.quick
 def test_a_wrong_period_is_explained(site, ada):
     today = archive_today()
     reversed_days = f"from={today}&to={today - timedelta(days=1)}"
@@ -222,7 +228,6 @@ def test_a_secret_address_works_until_it_is_replaced_or_its_owner_leaves(site, a
     assert [load(one).status_code for one in (new, bobs)] == [404, 404]
 
 
-@pytest.mark.proof
 def test_what_is_beyond_a_limit_is_counted_or_on_the_next_page(site, ada):
     payer = {"advertiser_id": f"AR{9:020}", "first_shown": ago(300), "last_shown": ago(0)}
     ads = [ad(900 + number, **payer) for number in range(193)]
@@ -283,7 +288,6 @@ def test_a_running_offer_has_its_latest_words(site, ada):
     assert [one for one in texts(ada, "/lists/5", ".offers a") if "Resole" in one] == [said]
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize("days", [1, 8])
 def test_a_period_that_ends_on_the_readers_today_ends_on_the_last_day_that_there_is(ada, days):
     today = archive_today()

@@ -21,6 +21,8 @@ from tests.support.links import store_as_earlier
 from tests.support.site import ADA, BOB
 from tests.support.stored_events import store_event
 
+pytestmark = pytest.mark.proof
+
 ada, rival = test_acts.ada, test_acts.rival
 TOWNS = "Hull Leeds York Bath Derby Exeter Luton Oxford Preston Reading Swindon Truro"
 NAMES = TOWNS.split()
@@ -86,6 +88,7 @@ def test_a_cut_in_many_towns_is_one_row_but_single_for_programs(site, ada, rival
     assert read["text"].count("Clear Aligners") == 1
 
 
+@pytest.mark.quick
 def test_a_cut_stays_one_row_if_only_some_towns_undo_it(rival):
     lasting = [ad for town in NAMES[:3] for ad in change(f"Repairs in {town}", 90, 60, on=-15)]
     steps = (90, -300, -16), (60, -15, -6), (90, -5, 0)
@@ -255,6 +258,7 @@ def test_an_own_account_that_goes_quiet_beside_another_is_minor(site, ada, rival
     assert texts(ada, "/watch", f"details {ROWS}")[0].endswith("other accounts still run ads")
 
 
+@pytest.mark.quick
 def test_a_message_waits_for_its_launch(site, ada, rival):
     play(rival, ("Winter Collection Arrives", -8, 0, 18), among=16, checks=(-12, -7))
     assert next_notice(site) is None
@@ -274,6 +278,7 @@ def test_a_client_with_rivals_is_not_mailed_its_own_moves(site, ada, rival):
     assert "cut a price" in next_notice(site).subject
 
 
+@pytest.mark.quick
 def test_an_offer_that_began_too_small_for_a_mail_is_mailed_when_it_spreads(site, ada, rival):
     ads = ("20% Off Boots", -4, 0, 1), ("20% Off Boots", -1, 0, 15)
     play(rival, *ads, among=60, checks=(-7, -3, 0))

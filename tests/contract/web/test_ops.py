@@ -36,6 +36,8 @@ from tests.support.site import (
 )
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
+
 DAY = timedelta(days=1)
 
 
@@ -103,6 +105,7 @@ def test_only_operators_get_in_and_only_with_the_token_of_a_form(site, operator)
     assert site.run("SELECT * FROM audit") == []
 
 
+@pytest.mark.quick
 def test_the_overview_says_what_is_wrong_until_nothing_is(site, operator, redis_url):
     store_jobs(site, 600, "queued")
     announce_worker(site, redis_url, Pool.INTERACTIVE)
@@ -128,6 +131,7 @@ def test_the_overview_says_what_is_wrong_until_nothing_is(site, operator, redis_
     assert audited(site) == ["pause", "resume"]
 
 
+@pytest.mark.quick
 def test_a_pause_can_be_given_a_length(site, operator):
     assert "like 90s" in submit(operator, "/ops/pools/bulk/pause", length="soon")
     assert "pool is paused until" in submit(operator, "/ops/pools/bulk/pause", length="2h")
@@ -172,6 +176,7 @@ def test_remembered_minutes_equal_a_new_count(site):
         assert [sum(found[pool].jobs) for pool in (Pool.BULK, Pool.INTERACTIVE)] == [jobs, 0]
 
 
+@pytest.mark.quick
 def test_workers_show_their_leases_and_only_unused_names_can_be_removed(site, operator, redis_url):
     announce_worker(site, redis_url, Pool.BULK)
     store_jobs(site, 1, "running", holder="bulk.1")
@@ -187,6 +192,7 @@ def test_workers_show_their_leases_and_only_unused_names_can_be_removed(site, op
     assert audited(site) == ["remove consumer"]
 
 
+@pytest.mark.quick
 def test_jobs_are_filtered_paged_and_explained_without_passwords(site, operator):
     store_jobs(site, 1, "dead", error="<i>http://me:hunter2@proxy.example</i> refused")
     store_jobs(site, 51, "queued")
@@ -200,6 +206,7 @@ def test_jobs_are_filtered_paged_and_explained_without_passwords(site, operator)
         assert "<i>http://***@proxy.example</i>" in words(operator.get(address))
 
 
+@pytest.mark.quick
 def test_a_bulk_action_changes_only_the_jobs_that_it_counted(site, operator):
     jobs = store_jobs(site, 3, "dead", error="status 500 for SUBJECT")
     store_jobs(site, 2, "dead", error="status 404 for SUBJECT")
@@ -292,6 +299,7 @@ def test_a_name_is_hidden_by_a_link_to_its_page(site, operator):
     assert audited(site) == ["hide name", "show name"]
 
 
+@pytest.mark.quick
 def test_bad_input_is_refused_and_changes_nothing(site, operator):
     for address, status in {
         "jobs?state=asleep": 422,
@@ -313,6 +321,7 @@ def test_bad_input_is_refused_and_changes_nothing(site, operator):
     assert audited(site) == []
 
 
+@pytest.mark.quick
 def test_the_overview_names_verdicts_in_words_and_says_what_is_off(site):
     name = "Moss Resale"
     site.run("INSERT INTO advertisers VALUES (:id, :name)", id=ADVERTISER, name=name)

@@ -15,9 +15,12 @@ from tests.support.routes import KEY, LINK, store_examples
 from tests.support.site import ADA, BOB, OPERATOR, PASSWORD, Site, send, token_in
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
+
 NEW = "eleven quiet otters"
 
 
+@pytest.mark.quick
 def test_a_forgotten_password_is_replaced_with_a_link_that_works_once(site: Site) -> None:
     mails: list[Mail] = []
     mailing = site.variant(replace(site.services, send_mail=mails.append))
@@ -78,6 +81,7 @@ def test_an_old_link_does_not_work(site: Site) -> None:
     assert site.visitor().get(f"/password/{LINK}").status_code == 410
 
 
+@pytest.mark.quick
 def test_a_key_is_shown_once_and_can_be_deleted(site: Site) -> None:
     ada, bob = site.signed_in(), site.signed_in(BOB)
 
@@ -165,6 +169,7 @@ def test_an_operator_leaves_only_if_another_one_can_sign_in(site, other, may_lea
     assert len(site.run("SELECT FROM users")) == 3 - may_leave
 
 
+@pytest.mark.quick
 def test_of_two_operators_who_leave_together_one_stays(site):
     site.run("UPDATE users SET operator = true WHERE id = :id", id=BOB.id)
 

@@ -10,6 +10,8 @@ from tests.support.site import ADA, PASSWORD, Site, send
 from web.api import OPERATIONS
 from web.http.rate_limits import KEYS, ROUTES
 
+pytestmark = pytest.mark.proof
+
 
 def attempts(site: Site, count: int, addresses: str = "127.0.0.1") -> list[int]:
     """Try wrong passwords; `{}` in the address is the number of the attempt."""
@@ -36,6 +38,7 @@ def test_a_network_has_five_attempts_and_the_owner_can_sign_in_elsewhere(
 
 
 @pytest.mark.parametrize("path", ["/login", "/register"])
+@pytest.mark.quick
 def test_a_person_over_the_limit_keeps_the_form_and_reads_when_to_try_again(
     site: Site, path: str
 ) -> None:

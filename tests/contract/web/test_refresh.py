@@ -10,6 +10,8 @@ from ppcfetch.fetching.refresh.fetch import FetchReason, FetchState
 from tests.support.site import ADA, ADDRESS, BOB, OPERATOR, Site, a_fetch, an_ad, send
 from web.domain_page.render import WITHDRAWN
 
+pytestmark = pytest.mark.proof
+
 
 def active(site: Site) -> list[int | None]:
     """Return who requested each active fetch."""
@@ -27,6 +29,7 @@ def button(page: str) -> str:
     return page.partition('<button id="bar-button">')[2].partition("<")[0]
 
 
+@pytest.mark.quick
 def test_the_button_stores_a_request_and_publishes_its_job(site: Site, redis_url: str) -> None:
     answer = send(site.signed_in(), f"{ADDRESS}/refresh", ADDRESS)
 

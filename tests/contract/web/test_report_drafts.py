@@ -16,7 +16,10 @@ from tests.contract.web.test_competitor_report import FORM, OAK, link_of, press,
 from tests.contract.web.test_offers import CLIENT, GONE, RIVAL, store_agency, texts, texts_in
 from tests.contract.web.test_report_edits import NAME, WORDS, edits, select
 from tests.support.site import ADA, BOB
+from tests.support.stored_once import store_once
 from tests.support.tiers import first_only
+
+pytestmark = pytest.mark.proof
 
 STORED = """
 SELECT CAST(one AS text) FROM report_choices one UNION ALL
@@ -33,7 +36,7 @@ UPDATE report_drafts SET edited_at = edited_at - :age, first_day = :first, last_
 
 @pytest.fixture
 def ada(site):
-    store_agency(site)
+    store_once(site, store_agency)
     return site.signed_in()
 
 
@@ -71,6 +74,7 @@ def test_choosing_a_period_shows_its_draft_and_changes_no_other(site, ada):
     assert site.run(STORED) == before
 
 
+@pytest.mark.quick
 def test_new_dates_get_what_was_typed_with_them_and_nothing_else(ada):
     days = {"from": str(archive_today() - 9 * DAY), "to": str(archive_today() - 2 * DAY)}
     page = write(ada, comment="Recent")
@@ -99,7 +103,6 @@ def test_a_box_that_was_unticked_in_a_refused_form_stays_so(ada):
     assert "January Sale" not in texts_in(write(ada, refused, title=""), ".changes")[-1]
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize(("days", "is_kept"), [(4, True), (5, False)])
 def test_the_last_30_days_keep_a_draft_for_four_days_and_then_offer_it(site, ada, days, is_kept):
     write(ada, comment="Hold", **edits(ada.get(FORM)))
@@ -170,7 +173,6 @@ def test_a_link_from_an_older_form_says_what_that_form_showed(site, ada):
     assert comment_in(ada.get(FORM)) == "Second"
 
 
-@pytest.mark.proof
 def test_one_more_replaced_text_than_is_kept_is_refused(site, ada):
     older, key = ada.get(FORM), key_of(Period.until(archive_today()))
     for n in range(MAX_REPLACED + 1):
@@ -258,6 +260,7 @@ def test_a_program_replaces_its_own_text_without_a_conflict(site, ada):
     assert site.run("SELECT replaced FROM report_choices") == [([],)]
 
 
+@pytest.mark.quick
 def test_the_released_methods_store_a_whole_brief(site, ada):
     link_of(ada, comment="Linked", title="Rivals", **edits(ada.get(FORM)))
     [link], choices = site.services.reports.of_list(5, ADA.id), site.services.report_choices

@@ -12,7 +12,10 @@ from tests.contract.web.test_current_offers import SHOP, row_of, store_shop
 from tests.contract.web.test_offers import GONE, RIVAL, store_agency, texts, texts_in
 from tests.contract.web.test_report_logo import picture, upload
 from tests.support.site import BOB
+from tests.support.stored_once import store_once
 from tests.support.wordings import judge_now
+
+pytestmark = pytest.mark.proof
 
 NAME, WORDS = f"name:{RIVAL}", "Socks got <b>cheaper</b> {now}."
 THINGS = "Rugs Lamps Vases Mugs Clocks Stools Desks Beds Chairs Tables Shelves Mirrors Sofas"
@@ -21,7 +24,7 @@ RANGE = [(f"{one} From £{10 * n + 19}", 90, 0) for n, one in enumerate(THINGS.s
 
 @pytest.fixture
 def ada(site):
-    store_agency(site)
+    store_once(site, store_agency)
     return site.signed_in()
 
 
@@ -50,6 +53,7 @@ def judge_by_new_rules(site):
     judge_now(site.engine)
 
 
+@pytest.mark.quick
 def test_a_link_keeps_its_edits_and_the_evidence_stays_beneath(site, ada):
     client, plain = site.visitor(), link_of(ada)
     before = texts(client, plain, ".report")
@@ -113,6 +117,7 @@ def test_edits_wait_while_their_rival_is_unticked_and_reach_no_link(site, ada):
     assert WORDS in select(press(ada, page, "Show report", rival=RIVAL), ".lead")[0].text
 
 
+@pytest.mark.quick
 def test_two_editors_together_cannot_pin_too_much(site, ada):
     page, pins = ada.get(FORM), [f"{RIVAL}/running{900 + n}" for n in range(MAX_PINS)]
     site.run("INSERT INTO report_presets VALUES (5, :rival, '', :pins)", rival=RIVAL, pins=pins)
@@ -192,6 +197,7 @@ def test_edits_and_unticked_rows_outlast_new_rules(site, ada):
     assert "January Sale" not in client.get(link).text
 
 
+@pytest.mark.quick
 def test_unticked_rows_stay_out_when_they_move_up_or_change_their_kind(site, ada):
     page, client, further = ada.get(FORM), site.visitor(), f"{RIVAL}/further"
     assert "Wide Feet" in select(page, ".changes > details")[0].text

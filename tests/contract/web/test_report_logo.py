@@ -16,12 +16,15 @@ from ppcfetch.reporting.reports.logos import LOGO_RULE, MAX_LOGO_BYTES
 from tests.contract.web.test_competitor_report import FORM, link_of, press
 from tests.contract.web.test_offers import store_agency, texts
 from tests.support.site import ADA, BOB, PASSWORD, send
+from tests.support.stored_once import store_once
 from tests.unit.reporting.test_logo_pictures import saved, word_mark
+
+pytestmark = pytest.mark.proof
 
 
 @pytest.fixture
 def ada(site):
-    store_agency(site)
+    store_once(site, store_agency)
     return site.signed_in()
 
 
@@ -67,6 +70,7 @@ def test_it_is_on_earlier_and_later_links_until_it_is_replaced_or_removed(site, 
     assert (logo_on(client, earlier), client.get(second).status_code) == (None, 404)
 
 
+@pytest.mark.quick
 def test_an_upload_keeps_the_report_that_was_shown(ada):
     shown = press(ada, ada.get(FORM), "Show report", comment="Hold prices", sender="Northlight")
 

@@ -29,6 +29,8 @@ from tests.support.site import (
 )
 from tests.support.tiers import first_only
 
+pytestmark = pytest.mark.proof
+
 FORM = "/lists/5/report"
 RESELLER = {"advertiser_id": f"AR{2:020}", "advertiser_name": "<b>Summit</b>"}
 RIVAL, OUTSIDE = DomainName("rival.example"), DomainName("outside.example")
@@ -81,6 +83,7 @@ def lines(page, selector):
     return [" ".join(one.text.split()) for one in page.select(selector)]
 
 
+@pytest.mark.quick
 def test_it_says_who_pays_what_is_new_and_what_is_not_known(site):
     verdict = {"advertiser": RESELLER["advertiser_id"], "verdict": "other"}
     send(site.signed_in(), f"{ADDRESS}/verdicts", "/account", **verdict)
@@ -266,7 +269,6 @@ def test_a_wrong_choice_is_explained(site):
     assert send(ada, f"{FORM}/links/{10**30}/revoke", FORM).status_code == 303
 
 
-@pytest.mark.proof
 def test_an_earlier_link_keeps_its_thousands_of_domains_in_a_short_report(site):
     site.run("INSERT INTO list_domains SELECT 5, n || '.example' FROM generate_series(1, 3000) n")
     site.run(
@@ -287,7 +289,6 @@ def test_an_earlier_link_keeps_its_thousands_of_domains_in_a_short_report(site):
     assert "<option" not in site.signed_in().get(FORM).text
 
 
-@pytest.mark.proof
 def test_a_link_survives_a_backup(site, empty_database_url, redis_url):
     link, file = share_as_earlier(site), io.BytesIO()
     back_up(site.engine.url.render_as_string(hide_password=False), file)

@@ -8,6 +8,8 @@ from ppcfetch.tracking.lists.roles import read_roles
 from tests.support.routes import store_list
 from tests.support.site import ADA, BOB, a_fetch, an_ad, send
 
+pytestmark = pytest.mark.proof
+
 CLIENT, RIVAL = "shop.example", "tern.example"
 
 
@@ -33,6 +35,7 @@ def roles_of(site, list_id):
     return [one.name for one in roles.clients], [one.name for one in roles.rivals]
 
 
+@pytest.mark.quick
 def test_the_form_takes_clients_and_rivals_and_asks_only_about_clients(site, ada):
     pasted = {"name": "Shop", "domains": f"https://www.{CLIENT}/a", "rivals": f"{RIVAL}, {CLIENT}"}
     preview = BeautifulSoup(send(ada, "/lists/preview", "/lists/new", **pasted).text, "lxml")
@@ -47,6 +50,7 @@ def test_the_form_takes_clients_and_rivals_and_asks_only_about_clients(site, ada
     assert [one["href"].rpartition("=")[2] for one in table] == [CLIENT]
 
 
+@pytest.mark.quick
 def test_adding_a_rival_again_keeps_its_role_until_it_is_changed(site, ada):
     store_list(site, CLIENT)
 
@@ -92,6 +96,7 @@ def test_neither_a_card_nor_a_watch_changes_a_role_in_a_list(site, ada):
     assert (roles_of(site, 5), to_decide(ada)) == (([CLIENT], []), [CLIENT])
 
 
+@pytest.mark.quick
 def test_adding_a_client_as_a_rival_keeps_its_role_and_the_preview_says_so(site, ada):
     store_list(site, CLIENT)
     fields = {"list": "5", "rivals": f"{CLIENT} {RIVAL}"}
@@ -180,6 +185,7 @@ def test_an_unknown_role_starts_no_watch(site, ada, path):
     assert site.run("SELECT FROM watches") == []
 
 
+@pytest.mark.quick
 def test_a_domain_with_a_brand_alert_stays_a_client_and_the_page_says_so(site, ada):
     site.run(
         "INSERT INTO brand_alerts (user_id, domain, words, searches)"

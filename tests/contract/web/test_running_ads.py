@@ -21,6 +21,8 @@ from tests.support.routes import store_list
 from tests.support.site import ADA
 from tests.support.wordings import judge_now
 
+pytestmark = pytest.mark.proof
+
 CLIENT, LAUNCHER, STOPPED, STALE = "fir.example", "oak.example", "elm.example", "yew.example"
 HIDES_ADS = "The public archive hides some ads, such as age-restricted ones."
 FILMS = ("Sofas <b>", "Beds", "Rugs", "Lamps")
@@ -56,6 +58,7 @@ def select(browser, address, selector):
     return BeautifulSoup(browser.get(address).text, "lxml").select(selector)
 
 
+@pytest.mark.quick
 def test_a_page_opens_with_its_year_and_a_mark_leads_to_its_ads(ada):
     address = f"/domains/{LAUNCHER}"
 

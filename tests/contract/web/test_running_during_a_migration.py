@@ -1,7 +1,11 @@
 """A site that is not restarted keeps working after a migration, although it has kept plans."""
 
+import pytest
+
 from tests.support.routes import PAGES, store_examples
 from tests.support.site import open_test_site
+
+pytestmark = pytest.mark.proof
 
 TABLES = "SELECT tablename FROM pg_tables WHERE schemaname = current_schema()"
 

@@ -11,6 +11,8 @@ from ppcfetch.reporting.reports.saved_ads import MAX_SAVED
 from tests.support.routes import store_list
 from tests.support.site import ADA, ADDRESS, ADVERTISER, BOB, DOMAIN, a_fetch, an_ad, send
 
+pytestmark = pytest.mark.proof
+
 FORM = f"/ads/{ADVERTISER}/{an_ad(1).creative_id}/save"
 STRANGER = an_ad(3, advertiser_id=f"AR{2:020}")
 KEPT = f"SELECT body FROM pictures JOIN ({KEPT_PICTURES}) kept ON picture = hash"  # noqa: S608 -- ours
@@ -40,6 +42,7 @@ def kept(site):
     return [body for (body,) in site.run(KEPT)]
 
 
+@pytest.mark.quick
 def test_an_ad_is_saved_with_a_note_that_stays_text_and_is_changed_and_removed(site, ada):
     assert save(ada).status_code == 303
     assert (notes(ada), kept(site)) == ([NOTE], [b"saved"])
@@ -52,6 +55,7 @@ def test_an_ad_is_saved_with_a_note_that_stays_text_and_is_changed_and_removed(s
     assert (notes(ada), kept(site)) == ([], [])
 
 
+@pytest.mark.quick
 def test_a_refusal_names_its_limit_and_keeps_the_note(site, ada):
     def refusal(note):
         page = BeautifulSoup(save(ada, note).text, "lxml")

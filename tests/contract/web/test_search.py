@@ -9,6 +9,8 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.text.comparing.index import vector_of
 from tests.support.site import ADVERTISER, DOMAIN, a_fetch, an_ad
 
+pytestmark = pytest.mark.proof
+
 RIVAL = DomainName("rival.example")
 SUMMIT = {"advertiser_id": "AR09999999999", "advertiser_name": "Summit Resale"}
 
@@ -97,6 +99,7 @@ def test_nothing_is_dropped_silently(browser, typed, note):
     assert note in " ".join(browser.get("/api/v1/search", query_string={"q": typed}).json["notes"])
 
 
+@pytest.mark.quick
 def test_results_say_what_they_rest_on(browser):
     page = search(browser, "bluebird")
 

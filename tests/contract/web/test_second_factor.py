@@ -16,6 +16,8 @@ from ppcfetch.infrastructure.database.backup import back_up, restore
 from tests.support.routes import FEED, KEY, NEW_PASSWORD, ROUTES, store_examples
 from tests.support.site import ADA, BOB, OPERATOR, PASSWORD, open_test_site, send, token_in
 
+pytestmark = pytest.mark.proof
+
 SETUP, CHANGE = "/account/second-factor", "/account/second-factor/change"
 SECRET = "GEZDGNBVGY3TQOJQ" * 2
 WRONG = "wrong"
@@ -66,6 +68,7 @@ def logged(site):
     return [tuple(row) for row in site.run("SELECT action, reason FROM audit ORDER BY id")]
 
 
+@pytest.mark.quick
 def test_the_tests_app_follows_the_standard():
     assert app_code(at=1111111109) == "081804"
 
@@ -109,6 +112,7 @@ def test_a_reload_shows_the_same_key_but_no_other_session_or_later_setup_does(si
     assert secret == scanned != key_of(ada)
 
 
+@pytest.mark.quick
 def test_turning_it_off_ends_a_session_that_gave_only_the_password(site):
     codes = give_factor(site)
     thief, ada, bob = after_password(site), with_code(site, codes[0]), site.signed_in(BOB)
@@ -150,6 +154,7 @@ def test_a_code_signs_in_once_and_leads_to_the_page_that_was_asked_for(site):
     assert is_signed_in(browser)
 
 
+@pytest.mark.quick
 def test_of_many_requests_with_one_code_one_succeeds(site):
     def use(code):
         try:
@@ -269,7 +274,6 @@ def test_sign_ins_are_audited_without_crowding_out_other_actions(site):
     assert len(ada.get("/account/data.json").json["sign_ins_and_changes"]) == 4
 
 
-@pytest.mark.proof
 def test_a_backup_keeps_second_factors_and_the_requirement(site, empty_database_url, redis_url):
     recovery, file = give_factor(site)[0], BytesIO()
     site.services.users.set_inviter(ADA.id, OPERATOR.id)

@@ -16,6 +16,8 @@ from ppcfetch.infrastructure.database.engine import make_engine
 from tests.support.routes import ADDRESSES
 from tests.support.site import ADDRESS, SITE, Site, a_fetch, an_ad, token_in
 
+pytestmark = pytest.mark.proof
+
 NOWHERE = "postgresql+psycopg://user:secret@127.0.0.1:1/none"
 
 
@@ -54,6 +56,7 @@ def assert_guarded(headers: dict[str, str]) -> None:
     assert {name: headers.get(name) for name in GUARDS} == GUARDS | stricter
 
 
+@pytest.mark.quick
 def test_a_proxy_that_the_settings_do_not_mention_is_counted(site: Site) -> None:
     counts.take()
     for made in (site, site.variant(proxy_hops=1)):
@@ -83,6 +86,7 @@ def test_over_https_browsers_are_told_to_keep_using_it(site: Site) -> None:
     assert "Strict-Transport-Security" not in site.visitor().get("/").headers
 
 
+@pytest.mark.quick
 def test_public_pages_set_no_cookie_and_look_up_no_session(site: Site, disconnected: Site) -> None:
     """The second site cannot look up sessions, and still serves visitors."""
     services = replace(site.services, sessions=disconnected.services.sessions)
@@ -179,6 +183,7 @@ def test_forwarded_headers_count_only_behind_a_proxy(site: Site) -> None:
     assert answers == [200, 400]
 
 
+@pytest.mark.quick
 def test_large_submissions_are_refused(site: Site) -> None:
     browser = site.visitor()
     token = token_in(browser.get("/login").text)

@@ -25,6 +25,8 @@ from tests.support.routes import store_list
 from tests.support.site import send
 from tests.support.wordings import judge_now
 
+pytestmark = pytest.mark.proof
+
 ACCOUNTS = {
     name: f"AR{number:020}"
     for number, name in enumerate(("Ash Ltd", "<b>Kite</b> Media", "Voucher Fox"), 20)
@@ -70,6 +72,7 @@ def report_of(first, last):
     return f"{FORM}?from={archive_day(ago(first))}&to={archive_day(ago(last))}"
 
 
+@pytest.mark.quick
 def test_a_rivals_agency_is_shown_under_its_name_until_a_verdict_says_otherwise(site, ada):
     store_rival(site, *HANDED_OVER)
     report, paid = site.visitor().get(link_of(ada)), f"paid for by {AGENCY}"

@@ -12,6 +12,8 @@ from tests.support.archives.emulated import advertiser_of
 from tests.support.archives.sources import PROVIDERS, billed, client_of, settings_for
 from tests.support.site import send
 
+pytestmark = pytest.mark.proof
+
 DOMAIN = "woolly-thistle.example"
 ADVERTISER = advertiser_of(DOMAIN)
 EVIDENCE = f"/advertisers/{ADVERTISER}/evidence"
@@ -66,6 +68,7 @@ def kinds(site):
     return {row.kind for row in site.run("SELECT kind FROM jobs")}
 
 
+@pytest.mark.quick
 def test_serpapi_gives_countries_and_a_legal_name_but_no_audience(site, worker):
     ada = use("serpapi", site, worker)
     check(ada, worker)

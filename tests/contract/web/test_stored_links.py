@@ -36,6 +36,9 @@ from tests.contract.web.test_running_ads import LAUNCHER, STOPPED, batch, store_
 from tests.support.links import corrections_in, gained, statements_in, store_as_earlier
 from tests.support.logins import as_login
 from tests.support.site import ADA, open_test_site
+from tests.support.stored_once import store_once
+
+pytestmark = pytest.mark.proof
 
 JOB = "Warehouse Staff Wanted"
 LAUNCHERS_PAYER = f"AR{ord('o'):020}"
@@ -44,7 +47,7 @@ DAY = timedelta(days=1)
 
 @pytest.fixture
 def ada(site):
-    store_month(site)
+    store_once(site, store_month)
     return site.signed_in()
 
 
@@ -98,6 +101,7 @@ def prune_pictures(site):
     engine.dispose()
 
 
+@pytest.mark.quick
 def test_a_link_is_the_preview_whatever_the_archive_lists_later(site, with_charts):
     preview = press(with_charts, with_charts.get(FORM), "Show report", comment="{0} & <b>\n\n{")
     link = link_of(with_charts, preview)
@@ -371,7 +375,6 @@ def test_a_link_survives_a_backup_with_its_page_and_its_corrections(
     assert "Correction of 9 January 2020:" in site.visitor().get(link).text
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize(
     ("content", "repeat"),
     [
@@ -399,6 +402,7 @@ def test_an_unticked_ad_stays_out_when_it_is_repeated(site, with_charts, content
     assert len(texts(with_charts, FORM, usual)) == 1, "only the repeat's box was sent as ticked"
 
 
+@pytest.mark.quick
 def test_the_ads_of_an_unticked_launch_stay_out_when_they_are_repeated(site, with_charts):
     link_of(with_charts, without={row_key(with_charts.get(FORM), "launched")})
 

@@ -14,6 +14,8 @@ from tests.support.routes import store_list
 from tests.support.site import ADA, ADDRESS, BOB, DOMAIN, OPERATOR, PASSWORD, a_fetch, an_ad, send
 from tests.support.suspects import RESELLER, store_suspects
 
+pytestmark = pytest.mark.proof
+
 AGENCY = f"AR{5:020}"
 ELSEWHERE = DomainName("tern.example")
 PERIOD = {"client": DOMAIN.name, "from": "2026-11-01", "to": "2026-11-30"}
@@ -56,6 +58,7 @@ def team(shop):
     return shop
 
 
+@pytest.mark.quick
 def test_an_operator_makes_a_colleague_who_gets_no_console_and_no_closed_list(shop):
     operator, person = shop.signed_in(OPERATOR), f"/ops/people/{BOB.id}"
 
@@ -110,6 +113,7 @@ def test_the_latest_verdict_counts_for_the_team_on_its_domains_only(team):
     assert verdict_for(team, BOB) is Verdict.PARTNER, "saying the same again is the latest"
 
 
+@pytest.mark.quick
 def test_verdicts_count_from_before_joining_but_not_from_after_leaving(shop):
     say(shop, BOB, "partner")
     change(shop, ADA, Action.MAKE_COLLEAGUE)
@@ -161,6 +165,7 @@ def test_losing_access_ends_links_subscriptions_and_alerts_for_good(team, how):
         assert site.run(f"SELECT user_id FROM {rows}") == [(ADA.id,)], rows  # noqa: S608
 
 
+@pytest.mark.quick
 def test_only_the_team_sees_and_reviews_an_attached_alert(team):
     store_suspects(team)
     change(team, OPERATOR, Action.REMOVE_OPERATOR)
@@ -256,6 +261,7 @@ def addresses_for(site, user, query=""):
     return page.select("[aria-labelledby=addresses] li")
 
 
+@pytest.mark.quick
 def test_only_the_owner_sees_who_made_secret_addresses_and_revokes_them(team):
     post(team, BOB, "/lists/5/report/links", **PERIOD)
     post(team, BOB, "/lists/5/offers/address")
@@ -317,6 +323,7 @@ def test_a_colleagues_checks_of_a_list_are_charged_to_its_owner(team):
     assert team.run(charged) == []
 
 
+@pytest.mark.quick
 def test_a_colleague_is_told_that_the_owners_allowance_is_used_up(team):
     bob = team.variant(pages_per_day=5).signed_in(BOB)
 

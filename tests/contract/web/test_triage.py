@@ -33,6 +33,8 @@ from tests.support.site import (
     send,
 )
 
+pytestmark = pytest.mark.proof
+
 DAY = timedelta(days=1)
 SUMMIT = "AR2"
 TABLE = f"{ADDRESS}?all=payers"
@@ -106,6 +108,7 @@ def account_for(site, user):
     return next(one["account"] for one in advertisers if one["advertiser_id"] == SUMMIT)
 
 
+@pytest.mark.quick
 def test_of_two_operators_the_one_who_spoke_last_counts(site, ada):
     site.run("UPDATE users SET operator = true WHERE id = :id", id=BOB.id)
     seen = []
@@ -169,6 +172,7 @@ def test_an_owner_with_an_unlike_name_is_one_click(site, path):
     assert account_for(site, ADA) == "own"
 
 
+@pytest.mark.quick
 def test_an_impostor_is_neither_own_nor_ticked_and_equal_names_are_told_apart(site):
     twin, helpline = f"AR{4711:020}", f"AR{3:020}"
     ads = [
@@ -300,6 +304,7 @@ def test_a_watchlist_of_any_length_is_covered_by_every_door(site, ada):
     assert "Summit" in entry["title"]
 
 
+@pytest.mark.quick
 def test_the_api_says_why_not_all_domains_of_a_new_list_are_checked(site):
     key = site.services.keys.create(ADA.id, "test", may_request=True)
     asked = {"name": "Shops", "domains": ["one.example", "two.example", "three.example"]}

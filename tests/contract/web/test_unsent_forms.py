@@ -12,6 +12,9 @@ from ppcfetch.errors import DatabaseUnavailable
 from tests.contract.web.test_competitor_report import FORM, OAK, SALE
 from tests.contract.web.test_offers import CLIENT, RIVAL, store_agency
 from tests.support.site import ADA, BOB
+from tests.support.stored_once import store_once
+
+pytestmark = pytest.mark.proof
 
 OWN_PAGE = {"Origin": "http://localhost"}
 FORMS = {
@@ -66,10 +69,11 @@ class Tab:
 
 @pytest.fixture(params=FORMS)
 def tab(site, request):
-    store_agency(site)
+    store_once(site, store_agency)
     return Tab(site, *FORMS[request.param])
 
 
+@pytest.mark.quick
 def test_text_survives_signing_in_again(site, tab):
     before = site.run(STORED)
     site.run("DELETE FROM sessions")

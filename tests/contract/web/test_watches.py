@@ -14,6 +14,8 @@ from tests.support.past import ago
 from tests.support.site import ADA, ADDRESS, BOB, DOMAIN, NOW, Site, a_fetch, an_ad, send
 from tests.support.wordings import judge_now
 
+pytestmark = pytest.mark.proof
+
 OTHER = "xn--bcher-kva.example"
 DAY = timedelta(days=1)
 
@@ -35,6 +37,7 @@ def watched(site: Site, *domains: str) -> None:
         site.run("INSERT INTO watches (user_id, domain) VALUES (7, :domain)", domain=domain)
 
 
+@pytest.mark.quick
 def test_domains_are_watched_on_their_page_and_removed_from_the_list(site: Site) -> None:
     browser, bob = site.signed_in(), site.signed_in(BOB)
     assert 'id="watch">Watch as a rival<' in browser.get(ADDRESS).text

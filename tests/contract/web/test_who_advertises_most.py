@@ -25,6 +25,8 @@ from tests.contract.web.test_running_ads import (
 )
 from tests.support.site import ADA, BOB, send
 
+pytestmark = pytest.mark.proof
+
 HOOK = {"channel": "webhook", "webhook": "https://hooks.slack.com/services/a"}
 
 
@@ -42,6 +44,7 @@ def pass_a_quiet_week(site):
     site.run("UPDATE subscriptions SET told_position = :at, told_until = now()", at=position)
 
 
+@pytest.mark.quick
 def test_a_quiet_inbox_has_the_rows_of_the_list_and_the_way_to_its_report(site, ada):
     pass_a_quiet_week(site)
 

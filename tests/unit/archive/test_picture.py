@@ -55,6 +55,7 @@ def test_a_text_ad_keeps_every_pixel() -> None:
 
 
 @pytest.mark.parametrize("has_text", [True, False])
+@pytest.mark.proof
 def test_a_photograph_takes_little_room(has_text: bool) -> None:  # noqa: FBT001 - a parameter of the test
     body = packed(photo(), "PNG")
 
@@ -180,6 +181,7 @@ ATTACKS: dict[str, tuple[Callable[[], bytes], str]] = {
 
 @pytest.mark.filterwarnings("ignore::PIL.Image.DecompressionBombWarning")
 @pytest.mark.parametrize(("make", "says"), ATTACKS.values(), ids=ATTACKS)
+@pytest.mark.proof
 def test_hostile_files_are_refused(make: Callable[[], bytes], says: str) -> None:
     with pytest.raises(PreviewUnreadable, match=says):
         save_picture(make(), has_text=True)
@@ -198,6 +200,7 @@ GOOD = {form: packed(screenshot(), form) for form in ("PNG", "JPEG", "GIF", "WEB
 
 
 @given(st.sampled_from(sorted(GOOD)), st.integers(0, 3_000), st.binary(max_size=60))
+@pytest.mark.proof
 def test_any_damage_ends_in_a_picture_or_in_an_error_of_ours(
     form: str, place: int, damage: bytes
 ) -> None:

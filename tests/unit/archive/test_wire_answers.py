@@ -233,6 +233,7 @@ def test_any_body_is_a_page_or_a_known_error(body: bytes) -> None:
 
 
 @given(st.dictionaries(KEYS, SHAPES, max_size=6))
+@pytest.mark.proof
 def test_a_strange_row_costs_only_itself_or_is_named(odd: dict[str, Any]) -> None:
     outcome = outcome_of(wire(answer(row(1), odd)))
 

@@ -97,6 +97,7 @@ def test_what_is_no_text_ad_gives_no_words(reader: PictureReader, picture: Image
 
 @pytest.mark.parametrize("left", [16, 270])
 @pytest.mark.parametrize("ground", ["#2050d0", "#c8b090", "white"])
+@pytest.mark.proof
 def test_a_photo_beside_the_text_adds_no_letters_and_no_colour(reader, ground, left):
     photo, seeded = Image.new("RGB", (94, 94), ground), random.Random(left)
     pen = ImageDraw.Draw(photo)

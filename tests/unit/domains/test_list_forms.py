@@ -272,6 +272,7 @@ def test_a_hidden_sheet_is_only_offered():
 
 
 @pytest.mark.parametrize("corner", first_only(["XFD1048576", "BZ1048576"]))
+@pytest.mark.proof
 def test_a_stray_cell_in_the_far_corner_cannot_end_the_process(corner):
     with pytest.raises(NotText, match="too large: the limit is 768 MiB of memory"):
         Read(xlsx(Sheet={"A1": "fir.example", corner: "x"}))

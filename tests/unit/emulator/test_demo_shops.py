@@ -68,6 +68,7 @@ def test_the_list_of_the_demo_has_the_emulators_shops():
 
 
 @pytest.mark.parametrize("domain", first_only(BY_DOMAIN, 2))
+@pytest.mark.proof
 def test_on_every_date_a_big_fall_is_a_cutback_or_a_stop(domain):
     falls = [day for kind, day in acts_of(domain) if kind in {Kind.ADS_CUT_BACK, Kind.ADS_STOPPED}]
     assert bool(falls) == (domain in {"cobblecrow.example", "stout-welt.example"})
@@ -107,6 +108,7 @@ def test_a_curve_is_uneven_and_has_every_format(domain):
 
 
 @pytest.mark.parametrize("domain", BY_DOMAIN)
+@pytest.mark.proof
 def test_an_ad_keeps_its_id_words_and_first_day_as_the_days_pass(domain):
     archive, known = Archive(SEED, TODAY, is_demo=True), {}
 

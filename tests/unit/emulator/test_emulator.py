@@ -230,6 +230,7 @@ def test_a_request_of_another_shape_is_refused(form: str) -> None:
     assert "BadRequestException" in json.loads(reply.body)["2"]
 
 
+@pytest.mark.proof
 def test_ads_shown_again_during_a_walk_are_missed_and_then_come_first() -> None:
     domain, calls = "ads-1234.example", emulator(churn_per_page=5, churn_pages=2)
     before = ids(calls, domain)

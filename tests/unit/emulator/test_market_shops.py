@@ -46,6 +46,7 @@ def rivals_of(market):
 
 @seeds
 @pytest.mark.parametrize("shops", Shops)
+@pytest.mark.proof
 def test_each_day_the_ads_give_each_product_the_amount_of_the_record(seed, shops):
     for history, moves in rivals_of(play(seed, shops)):
         on_sale = {}

@@ -25,6 +25,7 @@ print("alive")
 
 
 @pytest.mark.parametrize("target", ["/dev/full", "a closed pipe"])
+@pytest.mark.proof
 def test_a_log_that_cannot_be_written_ends_nothing(target: str) -> None:
     """A full disk, and a program such as `head` that has stopped reading."""
     redirect = "2>/dev/full" if target == "/dev/full" else "2> >(exit)"

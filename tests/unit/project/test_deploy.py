@@ -63,6 +63,7 @@ def test_nginx_accepts_its_configuration(tmp_path: Path) -> None:
     assert "test is successful" in says("nginx", "-t", "-e", tmp_path / "log", "-c", whole)
 
 
+@pytest.mark.proof
 def test_docker_compose_accepts_its_file(tmp_path: Path) -> None:
     require("Debian's docker-compose", found=shutil.which("docker-compose"))
     shutil.copy(ROOT / "docker-compose.yml", tmp_path)

@@ -51,6 +51,7 @@ LIMIT = "test_rule.py::test_limit[a - b]"
         pytest.param("test_rule.py::test_broken", "1.5", BROKEN, "", id="it fails anyway"),
     ],
 )
+@pytest.mark.proof
 def test_a_recorded_test_counts_only_if_the_sabotage_makes_it_fail(  # noqa: PLR0917
     tmp_path, monkeypatch, recorded, new, more, noticed
 ) -> None:

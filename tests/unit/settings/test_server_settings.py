@@ -39,6 +39,7 @@ def reader(*arguments, given=""):
 
 
 @pytest.mark.parametrize(("typed", "value"), AS_SYSTEMD_READS.items())
+@pytest.mark.proof
 def test_everybody_gets_the_value_that_systemd_would_give(file, typed, value):
     file.write_text(f"; Ann's server\nPPCFETCH_HOST ={typed}\n", "utf-8")
     show = 'printf %s "$PPCFETCH_HOST"'

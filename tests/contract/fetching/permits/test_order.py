@@ -11,6 +11,8 @@ from ppcfetch.pool import Pool
 from tests.contract.fetching.permits.mix import BUSY, HUGE, THREE_LOOK_UPS, Ask, Mix
 from tests.simulation.process import ActorMailbox
 
+pytestmark = pytest.mark.proof
+
 IN_LINE = "SELECT FROM jobs WHERE needs_permit AND NOT admitted"
 CHECKED_LONG_AGO = "INSERT INTO domains (domain, checked_at) VALUES (:domain, '2025-01-01')"
 
@@ -25,7 +27,6 @@ def until_served(site, asks):
     return [sent.ask for sent in site.sent if sent.at >= asks[-1].at]
 
 
-@pytest.mark.proof
 def test_three_look_ups_on_a_busy_site_lose_only_the_share_of_background_work(open_site):
     look_ups = THREE_LOOK_UPS.asks[-3:]
 
@@ -45,7 +46,6 @@ def test_everybody_sees_a_first_page_before_anybody_gets_a_second(open_site):
     assert len(sent) - len(people) <= 2
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize("how", ["look-up", "watch"])
 def test_twenty_domains_of_one_person_do_not_delay_the_first_page_of_another(open_site, how):
     other = Ask(41, 4, "look-up", "other.example", 40)
@@ -54,7 +54,6 @@ def test_twenty_domains_of_one_person_do_not_delay_the_first_page_of_another(ope
     assert until_served(site, [other]) == [other]
 
 
-@pytest.mark.proof
 def test_first_pages_beyond_a_few_a_minute_take_turns_with_look_ups(open_site):
     long = Ask(0, 2, "look-up", "long.example", 1950)
     site = open_site(Mix([long, *many(10, 3, "look-up", 12)])).start()
@@ -65,7 +64,6 @@ def test_first_pages_beyond_a_few_a_minute_take_turns_with_look_ups(open_site):
     assert people[:9] == [3, 3, 3, 2, 3, 2, 3, 2, 3]
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize("how", ["schedule", "alert"])
 def test_what_is_due_for_one_person_does_not_wait_for_all_that_is_due_for_another(open_site, how):
     [own] = many(30, 4, how, 1)
@@ -74,7 +72,6 @@ def test_what_is_due_for_one_person_does_not_wait_for_all_that_is_due_for_anothe
     assert until_served(site, [own]) == [own]
 
 
-@pytest.mark.proof
 def test_a_person_gets_one_share_however_much_they_queue(open_site):
     theirs = [ask for how in ("list", "schedule", "alert") for ask in many(0, 3, how, 4)]
     site = open_site(Mix([*theirs, *many(1, 4, "list", 8)])).start()
@@ -86,7 +83,6 @@ def test_a_person_gets_one_share_however_much_they_queue(open_site):
     assert {ask.how for ask in later[:6:2]} == {"list", "schedule", "alert"}
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize(
     ("theirs", "how"),
     [("list", "list"), ("list", "schedule"), ("list", "look-up"), ("look-up", "look-up")],
@@ -103,6 +99,7 @@ def test_nobody_can_hold_a_domain_back_by_queueing_it_last(open_site, how, their
     assert len(site.sent) - before <= 2
 
 
+@pytest.mark.quick
 def test_a_long_look_up_becomes_background_work_after_its_pages_and_not_its_seconds(open_site):
     long = Ask(0, 2, "look-up", "long.example", HUGE)
     site = open_site(Mix([long]), interactive_pages=8, interactive_seconds=2).start()
@@ -142,7 +139,6 @@ def test_twelve_answers_complete_the_client_first_and_then_every_shop_of_one_pag
     assert first_requests(site, 12) == [7, 0, 1, 2, 3, 4, 5, 6, 1, 1, 1, 1]
 
 
-@pytest.mark.proof
 def test_a_first_check_gives_way_only_to_a_few_and_all_are_told_their_time(open_site):
     site = open_site(Mix(shops("list", 350, *[40] * 10))).start()
     site.run(lambda: False, limit=2)
@@ -152,7 +148,6 @@ def test_a_first_check_gives_way_only_to_a_few_and_all_are_told_their_time(open_
     assert [told[site.mix.asks[shop]].requests for shop in (0, 1, 7)] == [11, 1, 7]
 
 
-@pytest.mark.proof
 def test_a_first_check_does_not_wait_for_a_job_that_is_not_ready(open_site):
     site = open_site(Mix(shops("list", 350, 40, 40))).start()
     site.run(lambda: False, limit=2)
@@ -163,7 +158,6 @@ def test_a_first_check_does_not_wait_for_a_job_that_is_not_ready(open_site):
     assert first_requests(site, 4) == [0, 2, 0, 0]
 
 
-@pytest.mark.proof
 def test_a_later_check_does_not_give_way_to_a_first_one(open_site):
     site = open_site(Mix(shops("list", 350, 40)))
     site.postgres.run(CHECKED_LONG_AGO, domain="shop-00.example")
@@ -171,7 +165,6 @@ def test_a_later_check_does_not_give_way_to_a_first_one(open_site):
     assert first_requests(site.start(), 3) == [0, 0, 0]
 
 
-@pytest.mark.proof
 def test_a_pool_without_workers_does_not_stop_the_other(open_site):
     look_up = Ask(20, 3, "look-up", "long.example", 1450)
     site = open_site(Mix([*many(0, 2, "list", 3), look_up]))
@@ -194,7 +187,6 @@ def test_background_work_without_budget_leaves_the_rest_of_the_day_to_people(ope
     assert site.postgres.run("SELECT max(fence) < 12 FROM jobs") == [(True,)]
 
 
-@pytest.mark.proof
 def test_jobs_in_line_go_on_when_the_rate_limit_is_taken_away(open_site):
     site = open_site(Mix(many(0, 2, "list", 12))).start()
     site.run(lambda: len(site.postgres.run(IN_LINE)) == 11 and site.now > 1, limit=60)
@@ -211,7 +203,6 @@ def test_jobs_in_line_go_on_when_the_rate_limit_is_taken_away(open_site):
     assert site.now - began < 5
 
 
-@pytest.mark.proof
 def test_a_walk_that_starts_again_remembers_it_while_it_waits(open_site):
     look_up = Ask(0, 2, "look-up", "long.example", 950)
     site = open_site(Mix([look_up]))
@@ -229,7 +220,6 @@ def test_a_walk_that_starts_again_remembers_it_while_it_waits(open_site):
     assert (refused, site.postgres.run("SELECT state FROM jobs")) == (["7"], [("done",)])
 
 
-@pytest.mark.proof
 def test_operators_see_the_next_requests_as_they_then_come(open_site):
     site = open_site(THREE_LOOK_UPS).start()
     site.run(lambda: False, limit=31)
@@ -243,7 +233,6 @@ def test_operators_see_the_next_requests_as_they_then_come(open_site):
     assert [(one.person, one.subject) for one in upcoming] == sent
 
 
-@pytest.mark.proof
 def test_the_last_of_a_long_list_is_told_when_its_turn_comes(open_site):
     own = many(1, 2, "list", 16)
     site = open_site(Mix([BUSY[0], *own])).start()

@@ -20,6 +20,8 @@ from tests.support.archives.emulated import InProcess
 from tests.support.archives.sources import PROVIDERS, REAL_SOURCES, settings_for
 from tests.support.builders import NOON, a_page, an_ad
 
+pytestmark = pytest.mark.proof
+
 DOMAIN, ADS, PAGES = "ads-450.example", 450, 5
 STORED = """
 SELECT creative_id, format, first_shown, days_shown, preview_kind, preview_width FROM ads ORDER BY 1
@@ -88,6 +90,7 @@ def last_fetch(worker):
 
 
 @pytest.mark.parametrize("source", PROVIDERS)
+@pytest.mark.quick
 def test_what_a_short_first_check_misses_is_found_by_the_next(worker, source):
     start(worker, source)
     worker.emulator.calls.behave("searches", Behaviour(churn_per_page=3))
@@ -118,7 +121,6 @@ def test_a_refresh_looks_again_only_if_an_ad_could_be_missed_twice(worker, movin
     assert worker.postgres.run("SELECT count(*) FROM ads") == [(1450,)]
 
 
-@pytest.mark.proof
 def test_a_long_first_check_and_later_checks_look_at_the_top_again_past_the_cache(worker):
     start(worker, "serpapi")
     worker.emulator.calls.behave("searches", Behaviour(churn_per_page=1))
@@ -140,7 +142,6 @@ def test_only_a_domain_that_had_ads_pays_for_doubting_that_it_has_none(worker):
     assert last_fetch(worker).found == 5
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize(("first", "second"), [*permutations(REAL_SOURCES, 2)])
 def test_a_change_of_source_within_a_check_changes_no_ad_and_makes_no_news(worker, first, second):
     start(worker, first)
@@ -162,6 +163,7 @@ def test_a_change_of_source_within_a_check_changes_no_ad_and_makes_no_news(worke
         assert fetch.pages == PAGES + 1
 
 
+@pytest.mark.quick
 def test_a_source_that_says_less_erases_neither_details_nor_a_profile(postgres):
     ad = {"advertiser": "AR" + "1" * 20, "creative": "CR" + "1" * 20}
     counted = Exposure(date(2026, 1, 1), date(2026, 2, 1), Impressions(1000, 2000))

@@ -7,6 +7,8 @@ from ppcfetch.infrastructure.database import migrate
 from tests.contract.pages_rig import row, rows
 from tests.contract.tracking.events.events_rig import Shop
 
+pytestmark = pytest.mark.proof
+
 # The checks of 9, 5 and 2 days ago are complete, and one of yesterday is not. Ann was told all, Bob
 # nothing since the second. AR02 arrived in the third check, where AR01 cut its price.
 STORED = """

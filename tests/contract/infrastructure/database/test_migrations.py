@@ -20,6 +20,8 @@ from tests.support.schema import FILE, dump
 from tests.support.servers.embedded import Databases, libpq
 from tests.support.tiers import first_only, sample
 
+pytestmark = pytest.mark.proof
+
 ROWS_OF_THE_FIRST_REVISION = """
 INSERT INTO domains (domain) VALUES ('shop.example'), ('xn--bcher-kva.example');
 INSERT INTO fetches (domain, reason) VALUES ('shop.example', 'person');
@@ -49,6 +51,7 @@ def epoch(url: str) -> str:
     return str(value[0])
 
 
+@pytest.mark.quick
 def test_the_schema_file_shows_the_newest_tables(database_url: str) -> None:
     assert dump(database_url) == FILE.read_text(encoding="utf-8"), "run `make schema`"
     assert migrate.revision(database_url) == migrate.head()
@@ -121,7 +124,6 @@ def test_a_newer_schema_is_left_as_it_is(database_url: str) -> None:
     assert "newer than this release" in result.output
 
 
-@pytest.mark.proof
 def test_an_upgrade_locks_nothing_while_others_are_in_the_way(
     empty_database_url: str,
 ) -> None:

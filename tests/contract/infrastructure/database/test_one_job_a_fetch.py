@@ -16,6 +16,8 @@ from ppcfetch.queue.job import JobState
 from tests.contract.database_rig import RealRig, an_ad
 from tests.support.servers.embedded import libpq
 
+pytestmark = pytest.mark.proof
+
 NOON = datetime(2026, 11, 1, 12, tzinfo=UTC)
 HOUR = timedelta(hours=1)
 

@@ -21,6 +21,8 @@ from tests.contract.database_rig import FakeRig, RealRig, Rig, an_ad
 from tests.support.fakes.tables import ZERO
 from tests.support.tiers import first_only
 
+pytestmark = pytest.mark.proof
+
 CALLS = 100
 SEEDS = 4
 

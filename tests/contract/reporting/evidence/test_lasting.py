@@ -21,6 +21,8 @@ from tests.contract.reporting.evidence.test_download import ADVERTISER, answer
 from tests.support.evidence import rows_in
 from tests.support.site import ADA, BOB, OPERATOR, send
 
+pytestmark = pytest.mark.proof
+
 
 def mark(site):
     form = {"advertiser": ADVERTISER, "verdict": "other"}
@@ -33,6 +35,7 @@ def shows(content, version, shown):
     content.read_all()
 
 
+@pytest.mark.quick
 def test_later_attempts_and_pruned_checks_change_no_content_and_no_time(
     content, postgres, download
 ):
@@ -101,6 +104,7 @@ def test_one_account_keeps_a_limited_number_of_pictures(site, content, postgres)
     assert site.run("SELECT 1 FROM pictures WHERE hash = :first", first=picture(11).hash)
 
 
+@pytest.mark.quick
 def test_exact_words_stay_when_the_archive_turns_them_into_a_picture(content, postgres, download):
     shows(content, 1, AdContent(Words("Sale", sitelinks=("Brand",))))
     content.walked(text_ad(1, image(1)))
@@ -126,6 +130,7 @@ def test_a_copy_under_a_second_target_is_no_new_capture(content, postgres, downl
     assert "earlier.csv" not in files
 
 
+@pytest.mark.quick
 def test_evidence_beyond_the_limit_raises_an_alarm(site, content, postgres, commands):
     content.walked(text_ad(1))
     site.say(text_ad(1), bytes(2**20 + 1), domain=DOMAIN)
@@ -143,6 +148,7 @@ def test_evidence_beyond_the_limit_raises_an_alarm(site, content, postgres, comm
     assert f"{ADVERTISER}, marked as somebody else for {DOMAIN}" in problem(1).message
 
 
+@pytest.mark.quick
 def test_an_operator_removes_verdicts_that_no_page_shows(site, content, postgres, commands):
     shows(content, 1, AdContent(Words("Brand sale"), picture(11)))
     mark(site)

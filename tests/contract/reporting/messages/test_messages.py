@@ -23,6 +23,8 @@ from tests.contract.reporting.messages.messages_rig import DAY, SITE, Dying, Rea
 from tests.support.servers.mail import Mailbox
 from tests.support.servers.raw_server import Connection, serving
 
+pytestmark = pytest.mark.proof
+
 SHOP = "shop.example"
 WAITING = "SELECT due_at - now() AS wait FROM jobs WHERE state = 'queued'"
 
@@ -33,6 +35,7 @@ def body(mail: EmailMessage, kind: str = "plain") -> str:
     return str(part.get_content()).replace("\r\n", "\n")
 
 
+@pytest.mark.quick
 def test_the_weekly_message_has_the_right_three_names(reader: Reader, box: Mailbox) -> None:
     own = new_ad(1, "Bluebird Outdoor Ltd", 200)
     quiet = new_ad(2, "Gearfinder & Co", 200, shown=34)
@@ -234,6 +237,7 @@ def test_nothing_is_sent_after_the_person_has_stopped_it(
     assert box.mails == []
 
 
+@pytest.mark.quick
 def test_a_test_message_waits_for_the_next_sweep_while_redis_is_away(
     reader: Reader, box: Mailbox, tmp_path
 ) -> None:

@@ -14,10 +14,13 @@ from ppcfetch.tracking.watches.news import read_domain_statuses
 from tests.contract.pages_rig import fetched, row, rows
 from tests.contract.tracking.events.events_rig import SHOES
 
+pytestmark = pytest.mark.proof
+
 WHO = "kind, advertiser_id, day, away_since"
 DAY = timedelta(days=1)
 
 
+@pytest.mark.quick
 def test_a_first_check_reports_the_last_week_and_fills_in_the_year(shop):
     owner = [shop.ad(1, -500, 0), shop.ad(2, -7, 0), shop.ad(3, -6, 0)]
     paused = [shop.ad(4, -300, -250, "AR02"), shop.ad(5, -40, 0, "AR02")]

@@ -8,7 +8,10 @@ from tests.contract.pages_rig import rows
 from tests.contract.tracking.events.test_edits import NEWS, edit, read, sentences, told
 from tests.contract.tracking.events.test_new_rules import SENT, after_new_rules
 
+pytestmark = pytest.mark.proof
 
+
+@pytest.mark.quick
 def test_a_claim_rises_a_level_in_its_own_event_among_many_ads_with_both_prices(shop):
     def check(day, *ads):
         shop.check(day, *ads, *(shop.ad(number, -90, day) for number in range(10, 150)))

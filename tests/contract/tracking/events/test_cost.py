@@ -10,6 +10,8 @@ from ppcfetch.tracking.news.reading.restored_prices import with_restored_prices
 from ppcfetch.tracking.phrases.moves import Move, MoveKind
 from ppcfetch.tracking.phrases.postgres.move_store import read_findings
 
+pytestmark = pytest.mark.proof
+
 PRICES = 2_000
 SHOP, NEIGHBOUR = "tents.example", "boots.example"
 EACH = range(1, PRICES + 1)
@@ -70,7 +72,6 @@ def test_the_last_moves_of_thousands_of_topics_cost_a_few_blocks_each(stale):
     assert stale.scalar(_BLOCKS) - before < 20 * PRICES
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize(("usual", "cut"), [(SHARED, EACH), (EACH, SHARED)], ids=["apart", "alike"])
 def test_the_cuts_before_thousands_of_rises_cost_a_few_blocks_each(stale, usual, cut):
     add_moves(stale, MoveKind.PRICE_CUT, usual, cut)

@@ -18,6 +18,8 @@ from ppcfetch.tracking.phrases.postgres.rules_upgrade import queue_outdated
 from tests.contract.pages_rig import rows
 from tests.contract.tracking.events.events_rig import SHOES, Shop
 
+pytestmark = pytest.mark.proof
+
 NEWS = Span(after=0)
 CUT = "Tents From $60 (was: Tents From $80)"
 
@@ -51,6 +53,7 @@ def read(shop, span, *, folds_moves):
         return with_details(connection, merge(events, folds_moves=folds_moves))
 
 
+@pytest.mark.quick
 def test_an_edit_is_news_on_the_day_of_its_check_and_leaves_earlier_events_their_words(shop):
     shop.check(-9, shop.ad(1, -900, -9))
     shop.says("Boots", 1)
@@ -145,6 +148,7 @@ def test_a_hidden_name_that_was_split_into_two_phrases_is_erased_from_both(shop,
     assert not rows(shop.engine, "SELECT text FROM phrases WHERE text ~* 'jane|realtor'")
 
 
+@pytest.mark.quick
 def test_a_feed_and_a_slot_are_one_row_each_below_a_real_cut(shop):
     towns = ["Leeds", "Derby", "Exeter", "Truro", "Ely", "Bath", "York", "Wells"]
     old = [shop.ad(number, -90, 0) for number in range(1, 6)]

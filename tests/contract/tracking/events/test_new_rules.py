@@ -7,6 +7,8 @@ from ppcfetch.tracking.phrases.postgres.rules_upgrade import queue_outdated
 from tests.contract.pages_rig import rows
 from tests.contract.tracking.events.test_readings import major_moves
 
+pytestmark = pytest.mark.proof
+
 OFFER = "40% Off Sitewide"
 SENT = "SELECT id, position FROM events WHERE position IS NOT NULL ORDER BY id"
 
@@ -70,6 +72,7 @@ def test_moves_around_a_pause_outlive_new_rules(shop, play, kinds):
     assert after_new_rules(shop) == before
 
 
+@pytest.mark.quick
 def test_an_end_is_hidden_if_another_ad_has_shown_the_offer_all_along(shop):
     shop.check(-25, shop.ad(1, -90, -25))
     shop.says(OFFER, 1)

@@ -14,6 +14,8 @@ from ppcfetch.tracking.phrases.postgres.moves import write_moves
 from tests.contract.pages_rig import rows
 from tests.contract.tracking.events.events_rig import SHOES
 
+pytestmark = pytest.mark.proof
+
 TENTS = "Tents From $80"
 _RUNS = "SELECT CAST(offer_runs AS text) AS run FROM offer_runs ORDER BY 1"
 

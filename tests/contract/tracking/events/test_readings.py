@@ -8,6 +8,8 @@ from tests.contract.pages_rig import rows
 from tests.contract.tracking.events.events_rig import SHOES
 from tests.support.tiers import first_only
 
+pytestmark = pytest.mark.proof
+
 
 def major_moves(shop):
     """Return each stored major move after a sweep: its kind, its phrase and its former phrase."""

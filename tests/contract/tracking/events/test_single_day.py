@@ -13,6 +13,8 @@ from tests.contract.tracking.events.events_rig import SHOES
 from tests.contract.tracking.events.test_edits import read
 from tests.contract.tracking.events.test_offer_runs import offers
 
+pytestmark = pytest.mark.proof
+
 SALE = "40% Off Tents"
 
 

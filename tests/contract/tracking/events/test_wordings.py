@@ -11,6 +11,8 @@ from ppcfetch.tracking.phrases.moves import MoveKind
 from tests.contract.pages_rig import rows
 from tests.contract.tracking.events.events_rig import SHOES
 
+pytestmark = pytest.mark.proof
+
 NAMED = "kind, day, creative_ids, old_creative_id"
 DAY = timedelta(days=1)
 
@@ -41,6 +43,7 @@ def test_only_other_numbers_of_the_same_advertiser_are_a_change(shop, headline, 
     assert shop.news("wording%", NAMED) == wanted
 
 
+@pytest.mark.quick
 def test_a_change_names_the_latest_price_also_when_an_earlier_one_returns(shop):
     tracked(shop, "Save 40%")
     shop.check(-9, shop.ad(1, -90, -11), shop.ad(2, -10, -9))

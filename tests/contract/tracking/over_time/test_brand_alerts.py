@@ -23,6 +23,8 @@ from tests.contract.database_rig import stop_at_ceiling
 from tests.contract.tracking.over_time.year.installation import PAGES_PER_DAY, Person
 from tests.contract.tracking.over_time.year.model import Ad, id_of
 
+pytestmark = pytest.mark.proof
+
 BRAND = "bluebird.example"
 PAGE = f"/brands/{BRAND}"
 
@@ -190,6 +192,7 @@ def test_a_finding_that_is_being_committed_comes_in_the_next_notification(produc
     assert ada.messages() == []
 
 
+@pytest.mark.quick
 def test_the_brands_own_address_in_an_ad_is_no_finding_but_a_look_alike_is(ada):
     ada.save()
     ada.ad("Summit", "Tents", to=BRAND, display_url=f"www.{BRAND}/tents")
@@ -403,7 +406,6 @@ def test_a_person_without_messages_is_told_so(product, ada):
     assert "No notification tells you" in ada.get(PAGE).text
 
 
-@pytest.mark.proof
 def test_a_common_word_stays_within_limits_and_says_so(product, ada):
     product.run(
         "INSERT INTO ad_content (domain, advertiser_id, creative_id, headline)"

@@ -21,6 +21,8 @@ from tests.contract import pages_rig
 from tests.contract.tracking.over_time.billed_rig import DAY
 from tests.support.programs import require
 
+pytestmark = pytest.mark.proof
+
 SHOP = "shop.example"
 LABELS = "Collapsed ad on mobile more_vert Collapsed ad on desktop more_vert Expanded ad"
 SAID = "SELECT headline, description, source, picture, picture_text, earlier FROM ad_content"
@@ -76,6 +78,7 @@ def test_an_ad_keeps_its_words_and_its_next_change_is_news(start, read, as_pictu
     assert len(shop.run(EVENTS)) > len(events)
 
 
+@pytest.mark.quick
 def test_labels_that_were_stored_as_words_are_taken_back_when_read_again(start):
     shop = Shop(start, lambda _body: Transcript("Some other words", "Latin"), as_picture=False)
     before = shop.run(SAID)
@@ -89,6 +92,7 @@ def test_labels_that_were_stored_as_words_are_taken_back_when_read_again(start):
     assert shop.run(SAID) == before
 
 
+@pytest.mark.quick
 def test_the_known_address_is_not_even_requested():
     url = "https://tpc.googlesyndication.com/archive/simgad/6364307266515146391"
     ad = DueAd("AR1", "CR1", AdFormat.TEXT, replace(pages_rig.PICTURE, url=url), url)

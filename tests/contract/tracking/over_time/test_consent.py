@@ -17,6 +17,8 @@ from tests.contract.tracking.over_time.test_watches import ASKS_AT_3, SHOP, grow
 from tests.contract.tracking.over_time.year.installation import Person
 from tests.support.tiers import first_only
 
+pytestmark = pytest.mark.proof
+
 LIMIT = "A first check uses at most 3 until you agree"
 QUESTION = f"Only the newest ads of {SHOP} are checked. Reading all costs about"
 
@@ -140,6 +142,7 @@ def test_until_then_a_stranger_among_the_newest_ads_is_told_and_nothing_false(si
     )
 
 
+@pytest.mark.quick
 def test_read_all_reads_everything_after_checks_of_the_newest_ads_and_after_retention(site):
     in_the_inbox(site)
     live(site)
@@ -210,7 +213,6 @@ def test_an_outdated_or_damaged_price_agrees_to_nothing(site):
     assert not site.postgres.run("SELECT FROM watch_agreements")
 
 
-@pytest.mark.proof
 def test_an_agreed_rest_that_does_not_fit_is_told_and_the_agreement_ends_with_the_watch(site):
     site.shops[SHOP] = [Account(30_000, 50)]
     site.subscribe()

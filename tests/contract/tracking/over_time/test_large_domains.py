@@ -21,6 +21,8 @@ from tests.contract.tracking.over_time.test_watches import (
 from tests.contract.tracking.over_time.year.installation import Person
 from tests.support.archives.sources import set_plan
 
+pytestmark = pytest.mark.proof
+
 LARGE = "large.example"
 SMALL = [f"ads-{number}.example" for number in (7, 8, 9)]
 
@@ -71,7 +73,6 @@ def month_without(product):
     return live_a_month(product, lambda _site: None)
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize(
     "case",
     [(unagreed, 60, 0), (outgrown, 60, 1), (affordable, 150, 7)],
@@ -120,7 +121,6 @@ def test_a_person_who_joins_a_check_of_the_newest_page_gets_a_whole_look_up(star
     assert site.postgres.run("SELECT pages FROM fetches ORDER BY id") == [(3,), (3,)]
 
 
-@pytest.mark.proof
 def test_a_check_that_would_take_the_searches_of_small_ones_waits_for_the_renewal(start):
     site = watched(start, Account(1800, 1750), plan=70)
     site.watch(SMALL[:1])
@@ -134,7 +134,6 @@ def test_a_check_that_would_take_the_searches_of_small_ones_waits_for_the_renewa
     assert [state for _, state in site.checks(SHOP)] == ["done"] * 3
 
 
-@pytest.mark.proof
 def test_a_domain_of_which_no_check_fits_gets_the_newest_page_until_the_share_grows(start):
     site = watched(start, Account(2000, 2000), plan=50)
     site.watch(SMALL[:1])
@@ -148,7 +147,6 @@ def test_a_domain_of_which_no_check_fits_gets_the_newest_page_until_the_share_gr
     assert (site.states()[SHOP], site.late()) == ("done", "")
 
 
-@pytest.mark.proof
 def test_an_outgrown_domain_is_tried_monthly_and_goes_on_once_it_has_shrunk(start):
     site = watched(start, Account(150, 120), plan=60)
     grow(site, 9000)
@@ -162,7 +160,6 @@ def test_an_outgrown_domain_is_tried_monthly_and_goes_on_once_it_has_shrunk(star
     assert site.states() == {SHOP: "done"}
 
 
-@pytest.mark.proof
 def test_the_cause_is_named_only_to_its_payer_and_only_where_it_is_listed(start):
     site = watched(start, Account(900, 900))
     ben = Person(site.site, "ben", operator=False)

@@ -15,7 +15,10 @@ from tests.contract.tracking.over_time.test_watches import (
     watched,
 )
 
+pytestmark = pytest.mark.proof
 
+
+@pytest.mark.quick
 def test_a_request_that_is_never_served_makes_no_second_stoppage(start):
     site = watched(start, Account(5, 5))
     site.worker.passes(3 * DAY)
@@ -29,7 +32,6 @@ def test_a_request_that_is_never_served_makes_no_second_stoppage(start):
     assert SHOP in site.late()
 
 
-@pytest.mark.proof
 def test_watches_that_stop_together_are_told_in_few_notifications_and_each_on_time(start):
     site = start(per_month=15_000, per_hour=3000)
     domains = [f"ads-{number}.example" for number in range(1, 9)]
@@ -52,7 +54,6 @@ def test_watches_that_stop_together_are_told_in_few_notifications_and_each_on_ti
     assert len(told) == 2
 
 
-@pytest.mark.proof
 def test_one_late_watch_takes_no_punctual_one_along(start):
     site = watched(start, Account(150, 120), plan=100)
     site.watch([SMALL])
@@ -64,7 +65,6 @@ def test_one_late_watch_takes_no_punctual_one_along(start):
     assert told.count("Not checked since") == 1
 
 
-@pytest.mark.proof
 def test_a_slowed_watch_that_has_been_checked_meanwhile_is_not_called_unchecked(start):
     site = watched(start, Account(250, 250), plan=30)
     live(site, 6)
@@ -90,7 +90,6 @@ def test_a_stopped_check_does_not_hide_that_nothing_runs(start):
     assert f"{SHOP}. Automatic checks are paused." in site.late()
 
 
-@pytest.mark.proof
 def test_a_timed_pause_is_told_to_late_watchers_but_is_no_alarm(start):
     site = watched(start, Account(5, 5))
     pause(site)
@@ -116,7 +115,6 @@ def test_a_timed_pause_is_told_to_late_watchers_but_is_no_alarm(start):
     assert site.alarms(["watches_stopped"]), "a pause ends no alarm that is already on"
 
 
-@pytest.mark.proof
 def test_a_domain_beyond_its_share_does_not_keep_the_alarm_from_telling_the_next_stoppage(start):
     site = watched(start, Account(150, 120), plan=100)
     site.watch([SMALL])
@@ -132,7 +130,6 @@ def test_a_domain_beyond_its_share_does_not_keep_the_alarm_from_telling_the_next
     assert f"1, longest {SMALL}" in site.alarms(["watches_stopped"])["watches_stopped"]
 
 
-@pytest.mark.proof
 def test_a_watcher_whose_check_had_stopped_before_the_upgrade_is_told_of_the_growth(start):
     site = watched(start, Account(150, 120))
     grow(site, 230)
@@ -175,7 +172,6 @@ def test_the_notice_that_no_bulk_worker_runs_is_left_to_the_others(start):
     assert site.postgres.run("SELECT pool FROM jobs ORDER BY id")[-1] == ("interactive",)
 
 
-@pytest.mark.proof
 def test_a_stoppage_between_two_weekly_notifications_is_told_once_with_its_reason(start):
     site = watched(start, Account(5, 5))
     site.subscribe(rhythm=Rhythm.WEEKLY)

@@ -21,6 +21,8 @@ from tests.contract.tracking.over_time.year.installation import DEFAULTS, Person
 from tests.contract.tracking.over_time.year.model import Ad, id_of
 from tests.support.tiers import first_only
 
+pytestmark = pytest.mark.proof
+
 SHOP = "shop.example"
 OLD = Ad(1, "Summit", -90, 0)
 NEW, TWIN = (Ad(number, "Summit", 0, 0) for number in (2, 3))
@@ -127,7 +129,6 @@ def test_a_wording_that_is_being_committed_comes_in_the_next_notification(produc
     assert [one["text"] for one in message["domains"][0]["new_wordings"]] == ["We Resole Boots"]
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize(
     ("older", "told"), [("We Resole Boots", []), ("Tents", ["We Resole Boots"])]
 )
@@ -141,7 +142,6 @@ def test_a_new_model_reads_the_older_pictures_before_its_wordings_count(ada, old
     assert ada.hears() == (told,) * 3
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize("misread", [OLD, NEW], ids=["an older ad", "the new ad"])
 @pytest.mark.parametrize("said", ["We Resole Boots", "We Repair Tents"])
 def test_words_of_two_versions_of_the_reader_are_not_compared(product, ada, misread, said):

@@ -27,10 +27,13 @@ from tests.support.archives.sources import (
 )
 from tests.support.tiers import first_only
 
+pytestmark = pytest.mark.proof
+
 MINUTE = timedelta(minutes=1)
 LARGE = "ads-450.example"
 
 
+@pytest.mark.quick
 def test_a_provider_closes_registration_and_asks_before_long_checks(monkeypatch):
     monkeypatch.setenv("PPCFETCH_SOURCE", "SerpApi")
     unset = Settings()
@@ -100,6 +103,7 @@ def test_each_refusal_has_its_own_words_and_is_no_block(
     assert (set(site.states().values()), site.billed) == ({"done"}, 2)
 
 
+@pytest.mark.quick
 def test_a_wrong_key_is_an_alarm_until_the_workers_start_with_the_right_one(start):
     site = start(key="another")
     site.look_up("ads-7.example")
@@ -122,7 +126,6 @@ def test_the_hourly_limit_is_kept_without_being_refused(start):
     assert (site.billed, site.billing.state()["refused"]) == (14, 0)
 
 
-@pytest.mark.proof
 def test_previews_count_against_nothing_and_go_on_when_the_plan_is_used_up(start):
     settings = {"previews": 20, "previews_per_second": 1000, "requests_per_day": 10}
     site = start("serpapi", settings, left=1)
@@ -178,6 +181,7 @@ def stop(person):
     return person.get(person.post(f"/domains/{LARGE}/stop").headers["Location"]).text
 
 
+@pytest.mark.quick
 def test_stop_undoes_read_all_although_a_list_wants_the_check(start):
     site = listed_and_asking(start)
     site.ada.post(f"/domains/{LARGE}/refresh", read_all="yes")
@@ -230,7 +234,6 @@ def test_the_rest_is_read_while_somebody_else_has_chosen_it_too(start, read_all,
     assert ("so it continued" in page) is (state == "done")
 
 
-@pytest.mark.proof
 def test_pages_promise_no_end_that_the_plan_cannot_pay_for(start):
     site = start("serpapi", {"ask_above_pages": 2}, per_month=250, left=12, per_hour=10)
     site.postgres.run("INSERT INTO workers VALUES ('interactive.1', 'p', 'infinity')")
@@ -263,7 +266,6 @@ def test_a_preview_does_not_call_a_waiting_check_running(start):
     assert "This costs" not in preview
 
 
-@pytest.mark.proof
 def test_a_list_leaves_two_fifths_of_the_burst_to_look_ups(start):
     site = start(per_month=250, per_hour=20)
     make_list(site, *(f"ads-{n}.example" for n in range(1, 9)))
@@ -310,6 +312,7 @@ def test_a_program_that_repeats_its_request_does_not_buy_the_rest(start):
     assert (confirmed.status_code, confirmed.json["state"], site.billed) == (200, "done", 5)
 
 
+@pytest.mark.quick
 def test_the_command_says_what_the_rest_costs_and_neither_buys_it_nor_waits(start, product):
     site = start("serpapi", {"ask_above_pages": 2})
     commands = Commands(site.postgres, product.redis_url, site.postgres.url)
@@ -342,7 +345,6 @@ def test_opening_an_outdated_large_domain_does_not_start_its_check(start):
     assert "“Check now” costs about 6 searches, at most 8." in site.page(LARGE)
 
 
-@pytest.mark.proof
 def test_searches_that_the_provider_did_not_bill_return_to_the_automatic_share(start):
     site = start(per_month=250)
     behave_as_provider(site.emulator, fault="failed_search")
@@ -356,7 +358,6 @@ def test_searches_that_the_provider_did_not_bill_return_to_the_automatic_share(s
     assert (site.billed, site.quota.searches_left, site.quota.automatic_left) == (0, 250, 200)
 
 
-@pytest.mark.proof
 def test_billed_responses_without_a_result_are_not_repeated_all_day(start):
     site = start("searchapi", per_month=250)
     behave_as_provider(site.emulator, fault="still_processing")
@@ -380,6 +381,7 @@ def test_a_stopped_check_gives_way_to_a_new_one_once_it_is_outdated(start):
     assert site.postgres.run("SELECT pages, needs_consent FROM jobs ORDER BY id")[1:] == [(2, True)]
 
 
+@pytest.mark.quick
 def test_lists_and_alerts_say_their_cost_before_anything_is_spent(start):
     site = start("searchapi", per_month=300, left=2, renews=False)
 
@@ -393,6 +395,7 @@ def test_lists_and_alerts_say_their_cost_before_anything_is_spent(start):
     assert site.billed == 0
 
 
+@pytest.mark.quick
 def test_automatic_checks_stop_at_four_fifths_and_a_confirmed_one_takes_the_rest(start):
     site = start("serpapi", {"ask_above_pages": 50}, per_month=10, per_hour=500)
     site.watch(["ads-950.example"])
@@ -405,6 +408,7 @@ def test_automatic_checks_stop_at_four_fifths_and_a_confirmed_one_takes_the_rest
     assert (site.states(), site.billed) == ({"ads-950.example": "done"}, 10)
 
 
+@pytest.mark.quick
 def test_the_rhythm_of_a_list_is_stretched_to_the_plan_too(start):
     site = start("serpapi", {"schedule_hours": 24}, per_month=250, renews_on=RENEWAL)
     lists, domains = site.site.services.lists, [DomainName(f"none-{n}.example") for n in range(22)]

@@ -17,6 +17,8 @@ from tests.contract.tracking.over_time.year.installation import Person
 from tests.support.archives.sources import behave_as_provider, set_plan
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
+
 LARGE = "ads-650.example"
 SHOP = "shop.example"
 ASKS_AT_3 = {"ask_above_pages": 3}
@@ -39,6 +41,7 @@ def commands_for(site, product):
     return commands
 
 
+@pytest.mark.quick
 def test_a_paid_searchapi_plan_is_used_and_its_early_renewal_is_warned_of(start):
     site = start("searchapi", per_month=10_000, left=5200, renews_early=True)
 
@@ -269,7 +272,6 @@ def test_programs_get_the_ceiling_of_the_agreed_size_and_no_more(start, product,
     assert (asked.json["searches_needed"], asked.json["searches_at_most"]) == (639, 852)
 
 
-@pytest.mark.proof
 def test_a_full_check_that_does_not_fit_is_postponed_and_other_watches_go_on(start):
     site = start("serpapi", {"ask_above_pages": 20, "full_walk_days": 2}, per_month=250)
     ben, giant = Person(site.site, "ben", operator=False), "ads-1200.example"
@@ -365,6 +367,7 @@ def test_a_monthly_plan_that_is_paid_by_the_year_is_spread_over_a_month(start):
     assert round(site.quota.automatic_per_day) == 27
 
 
+@pytest.mark.quick
 def test_a_slow_check_names_the_hourly_limit_and_its_ceiling(start):
     site = start("serpapi", {"ask_above_pages": 8}, per_month=250, per_hour=4)
     site.postgres.run("INSERT INTO workers VALUES ('interactive.1', 'p', 'infinity')")

@@ -18,6 +18,8 @@ from tests.contract.tracking.over_time.year.installation import Person
 from tests.support.archives.sources import set_plan
 from tests.support.tiers import first_only
 
+pytestmark = pytest.mark.proof
+
 SHOP, SMALL = "shop.example", "ads-7.example"
 ASKS_AT_3 = {"ask_above_pages": 3}
 ROUND = 31 * HOUR
@@ -62,6 +64,7 @@ def grow(site, ads):
 
 
 @pytest.mark.parametrize("source", ["serpapi", "emulator"])
+@pytest.mark.quick
 def test_a_watched_first_check_goes_on_from_where_it_stopped(start, source):
     site = start(source, ASKS_AT_3)
     site.look_up("ads-650.example")
@@ -137,7 +140,6 @@ def test_a_busy_day_stops_no_watch_although_the_whole_domain_does_not_fit(start,
     assert (site.states(), len(site.checks(SHOP))) == ({SHOP: "done"}, 2)
 
 
-@pytest.mark.proof
 def test_a_full_check_that_waits_for_a_colleague_s_allowance_gives_way_to_a_short_one(start):
     site = watched(start, Account(4000, 50), settings={"full_walk_days": 1}, plan=40)
     ben = Person(site.site, "ben", operator=False)
@@ -174,7 +176,6 @@ def test_an_old_cursor_that_gives_nothing_completes_nothing(start, per_day):
     assert site.postgres.run("SELECT state, found FROM fetches") == [("done", 850)]
 
 
-@pytest.mark.proof
 def test_a_full_check_beyond_a_day_s_allowance_is_postponed(start):
     site = watched(start, Account(900, 50))
     site.start(**ASKS_AT_3, full_walk_days=1, pages_per_day=6, previews=0)
@@ -183,6 +184,7 @@ def test_a_full_check_beyond_a_day_s_allowance_is_postponed(start):
     assert site.checks(SHOP)[1:] == [("refresh", "done")] * 2
 
 
+@pytest.mark.quick
 def test_a_colleague_s_empty_allowance_stops_nobody_s_watch(start):
     site = start("serpapi", ASKS_AT_3, per_month=30, per_hour=3000)
     ben = Person(site.site, "ben", operator=False)
@@ -198,7 +200,6 @@ def test_a_colleague_s_empty_allowance_stops_nobody_s_watch(start):
     assert site.checks(SHOP) == [("full", "done")]
 
 
-@pytest.mark.proof
 def test_a_large_domain_comes_back_after_a_takedown_and_keeps_its_agreed_size(start):
     site = watched(start, Account(800, 500))
     accounts, site.shops[SHOP] = site.shops[SHOP], []
@@ -215,7 +216,6 @@ def test_a_large_domain_comes_back_after_a_takedown_and_keeps_its_agreed_size(st
     assert "are back" in site.notifications()[0][1]
 
 
-@pytest.mark.proof
 def test_growth_by_more_than_a_third_postpones_no_full_check_that_fits(start):
     site = watched(start, Account(800, 50), settings={"full_walk_days": 2})
     site.shops[SHOP].append(Account(1300, 0))
@@ -226,7 +226,6 @@ def test_growth_by_more_than_a_third_postpones_no_full_check_that_fits(start):
     assert site.checks(SHOP) == [("full", "done"), ("refresh", "done"), ("full", "done")]
 
 
-@pytest.mark.proof
 def test_one_wrong_empty_response_spends_no_share(start):
     site = watched(start, Account(2500, 50), plan=30)
     site.ada.post(f"/domains/{SMALL}/watch")
@@ -244,7 +243,6 @@ def test_one_wrong_empty_response_spends_no_share(start):
     assert told.count(f"The full check of {SHOP} is postponed") == 1
 
 
-@pytest.mark.proof
 def test_a_takedown_is_confirmed_although_a_full_check_did_not_fit_before_it(start):
     site = watched(start, Account(2500, 50), Account(150, 0), plan=30)
 
@@ -253,7 +251,6 @@ def test_a_takedown_is_confirmed_although_a_full_check_did_not_fit_before_it(sta
     assert "no longer lists 2,500 ads" in live(site, 5)
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize(
     ("verdict", "is_colleague", "ends"),
     [("own", True, True), ("partner", True, False), ("own", False, False)],
@@ -276,7 +273,6 @@ def test_a_takedown_ends_when_the_owner_starts_ads_in_another_account(
     assert bool(site.postgres.run("SELECT FROM takedowns")) is not ends
 
 
-@pytest.mark.proof
 def test_a_rest_that_does_not_fit_is_told_once_and_costs_one_search_a_check_until_it_fits(
     start,
 ):
@@ -300,7 +296,6 @@ def test_a_rest_that_does_not_fit_is_told_once_and_costs_one_search_a_check_unti
     assert (site.late(), site.alarms(["watches_stopped"])) == ("", {})
 
 
-@pytest.mark.proof
 def test_a_domain_that_stays_stopped_slows_no_other_watch(start):
     site = watched(start, Account(150, 120), plan=100)
     site.ada.post(f"/domains/{SMALL}/watch")
@@ -398,7 +393,6 @@ def test_a_slower_rhythm_is_told_once_and_is_no_alarm(start):
     assert site.alarms(["watches_stopped"]) == {}
 
 
-@pytest.mark.proof
 def test_a_team_is_told_when_its_list_stops_with_the_owner_s_account(start):
     site = start()
     ben = Person(site.site, "ben", operator=False)
@@ -475,7 +469,6 @@ def test_find_out_says_that_it_failed_and_sends_no_search_for_an_hour(start):
     assert "Find out</button>" in site.ada.get(address).text
 
 
-@pytest.mark.proof
 def test_a_retailer_at_a_tenth_of_its_size_needs_nobody_for_a_month(start):
     """`make bench ONLY=retailer` runs the whole one."""
     site = start("serpapi", {"ask_above_pages": 2}, per_month=1500, per_hour=3000)

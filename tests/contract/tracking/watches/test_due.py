@@ -15,6 +15,8 @@ from ppcfetch.tracking.watches.schedule import schedule
 from ppcfetch.tracking.watches.share import stretches
 from tests.support.fakes.redis import FakeRedis
 
+pytestmark = pytest.mark.proof
+
 HOUR, DAY = timedelta(hours=1), timedelta(days=1)
 SHOP = DomainName("shop.example")
 
@@ -64,6 +66,7 @@ def hours_until_due(postgres, who, every=DAY):
     return (found.at - found.now) / HOUR
 
 
+@pytest.mark.quick
 def test_a_backlog_at_the_upgrade_does_not_reach_the_queue(postgres):
     limit(postgres, 0.2)
     watch(postgres, 7, 500)
@@ -73,7 +76,6 @@ def test_a_backlog_at_the_upgrade_does_not_reach_the_queue(postgres):
     assert sweep(postgres) == 0, "nothing is added while nothing is worked off"
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize(("rate", "per_day"), [(0.01, None), (None, 1080)])
 def test_watches_use_a_quarter_of_the_pace(postgres, rate, per_day):
     """Both leave 9 requests an hour. Checks turn out to cost more than was expected."""
