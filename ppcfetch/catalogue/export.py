@@ -277,14 +277,18 @@ def export_gaps(engine: Engine, selection: Selection) -> Gaps:
 
 
 def _copied(engine: Engine, selection: Selection, file_format: FileFormat) -> Generator[bytes]:
-    with _reading(engine, selection) as (cursor, values):
-        if file_format is FileFormat.CSV:
-            yield ",".join(column.name for column in COLUMNS).encode() + b"\n"
-        with cursor.copy(_COPY[file_format].encode(), values) as rows:
-            lines = iter(rows)
-            joined = iter(lambda: b"".join(islice(lines, LINES)), b"")
-            while part := b"".join(islice(joined, _JOINS)):
-                yield part
+    """Yield the header only with the first rows, so that a query that fails begins no file."""
+    names = ",".join(column.name for column in COLUMNS).encode() + b"\n"
+    header = names if file_format is FileFormat.CSV else b""
+    with (
+        _reading(engine, selection) as (cursor, values),
+        cursor.copy(_COPY[file_format].encode(), values) as rows,
+    ):
+        lines = iter(rows)
+        joined = iter(lambda: b"".join(islice(lines, LINES)), b"")
+        yield header + next(joined, b"")
+        while part := b"".join(islice(joined, _JOINS)):
+            yield part
 
 
 @contextmanager

@@ -62,7 +62,6 @@ def test_a_reader_who_stops_frees_the_connection_and_errors_arrive_in_the_end(
     with engine.begin() as connection:
         connection.execute(text("ALTER TABLE ad_content RENAME TO moved"))
     broken = export_ads(engine, Selection(), FileFormat.CSV)
-    assert next(broken).startswith(b"domain,")
     with pytest.raises(DatabaseUnavailable, match="ad_content"):
         next(broken)
 

@@ -32,3 +32,15 @@ def test_files_and_the_api_say_when_only_the_newest_ads_were_read(site, change, 
         assert file.headers["Content-Disposition"].endswith("-newest-ads.csv") is is_partial
     for path in ("", "/ads"):
         assert browser.get(f"/api/v1{ADDRESS}{path}").json["is_partial"] is is_partial
+
+
+@pytest.mark.parametrize("file_format", ["csv", "jsonl"])
+def test_a_download_whose_query_fails_is_an_error_page(site, file_format):
+    site.store(a_fetch(), ads=[an_ad(0)])
+    site.run("ALTER TABLE ad_details RENAME TO misplaced")
+    try:
+        response = site.visitor().get(f"{ADDRESS}/ads.{file_format}")
+    finally:
+        site.run("ALTER TABLE misplaced RENAME TO ad_details")
+
+    assert (response.status_code, response.mimetype) == (503, "text/html")
