@@ -57,21 +57,31 @@ def with_late_ads(by_format: Mapping[AdFormat, Series], known: DatedAct) -> Date
 
 
 def is_undone(total: Series, known: DatedAct) -> bool:
-    """Return whether ads that were listed late have shown that a known fall never happened."""
-    if known.kind not in FALLS or not 0 <= known.day <= TODAY - SETTLED:
+    """Return whether ads that were listed late show that a known fall did not follow its day."""
+    if known.kind not in FALLS or known.day < 0:
         return False
     last = known.day + known.act.days - 1
     weeks = slice(last + 1, last + 1 + SETTLED)
     if known.kind is Kind.ADS_STOPPED:
-        return any(total.listed[weeks][:-RUNNING])  # The last days were still being listed.
+        return any(total.listed[weeks][: limits.SHORTEST_STOP])
+    if known.day > TODAY - SETTLED:
+        return False
     levels = total.whole
     return median_low(levels[weeks]) > limits.UNDONE_SHARE * usual_level(levels, known.day)
+
+
+def find_return(by_format: Mapping[AdFormat, Series], fall: DatedAct) -> DatedAct | None:
+    """Return the first ads after a stop as a return; None for a cutback."""
+    if fall.kind is not Kind.ADS_STOPPED:
+        return None
+    year = _Year(by_format, add_up(by_format.values()), [fall])
+    return next(filter(None, (_return(year, day) for day in range(fall.day + 1, TODAY + 1))), None)
 
 
 def lasting_stop(acts: Iterable[DatedAct]) -> DatedAct | None:
     """Return the stop that no return has ended, if there is one."""
     turns = (one for one in acts if one.kind in {Kind.ADS_STOPPED, Kind.ADS_RESUMED})
-    latest = max(turns, key=lambda one: one.day, default=None)
+    latest = max(turns, key=lambda turn: (turn.day, turn.kind in FALLS), default=None)
     return latest if latest and latest.kind is Kind.ADS_STOPPED else None
 
 
@@ -184,7 +194,7 @@ def _cutback(year: _Year, day: int) -> DatedAct | None:
     total, weeks = year.total, slice(day + 1, day + 1 + SETTLED)
     if not (
         MONTH <= day <= TODAY - SETTLED
-        and all(_stays_low(levels, day) for levels in (total.regular, total.stored))
+        and all(stays_low(levels, day) for levels in (total.regular, total.stored))
         and median_low(total.listed[weeks])
         and any(total.listed[weeks][-RUNNING - 1 :])
     ):
@@ -203,7 +213,8 @@ def _cutback(year: _Year, day: int) -> DatedAct | None:
     return DatedAct(Kind.ADS_CUT_BACK, fell, act)
 
 
-def _stays_low(levels: Sequence[int], day: int) -> bool:
+def stays_low(levels: Sequence[int], day: int) -> bool:
+    """Return whether the two weeks after a day are as low as a cutback requires."""
     usual, highest = usual_level(levels, day), max(levels[day + 1 : day + 1 + SETTLED])
     return highest <= min(limits.CUTBACK_SHARE * usual, usual - limits.MANY_ADS)
 

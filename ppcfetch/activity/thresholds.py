@@ -18,6 +18,8 @@ WHOLE_SHARE = 0.75
 """A first check with a smaller share of the archive's own total has ended early."""
 SETTLED = 14
 """A fall is provisional until it has lasted this long, because new ads can be listed late."""
+SHORTEST_STOP = SETTLED - RUNNING
+"""A stop holds if so many days stay without any ad. Its last days were still being listed."""
 STALL = 24
 """How long the archive has been seen to hold new ads back: three weeks, and its usual delay."""
 

@@ -8,17 +8,16 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.activity.act_ads import read_act_ads
 from ppcfetch.activity.acts import Act, DatedAct
-from ppcfetch.activity.counts import TODAY, Counts, add_up
-from ppcfetch.activity.recount import recount
-from ppcfetch.activity.rules import find_acts, is_undone, lasting_stop, with_late_ads
+from ppcfetch.activity.counts import TODAY, Counts
+from ppcfetch.activity.revision import revise_acts
+from ppcfetch.activity.rules import lasting_stop
 from ppcfetch.activity.thresholds import LATE, STALE, WEEK
 from ppcfetch.tracking.events.kinds import ACTS, SHOWN, Kind
 
-# A stop that is withdrawn still needs the return that corrects it.
 _KNOWN = text("""
 SELECT id, kind, day, act FROM events
 WHERE domain = :domain AND kind = ANY(CAST(:kinds AS text[])) AND act IS NOT NULL
-    AND NOT (is_withdrawn AND kind = 'ads_cut_back')
+    AND NOT is_withdrawn
 """)
 
 _ADD = text("""
@@ -68,23 +67,18 @@ def write_acts(connection: Connection, check: CountedCheck, counts: Counts) -> N
         for row in rows
     }
     since = check.index_of(check.counted_before) - LATE if check.counted_before else 0
-    by_format, total = counts.by_format, add_up(counts.by_format.values())
+    kept, withdrawn, new = revise_acts(counts.by_format, known, since)
+    for event_id in withdrawn:
+        connection.execute(_WITHDRAW, {"id": event_id})
     rewrites_all = check.news_from is None or check.has_earlier_rules
-    for event_id, stored in known.items():
-        is_recent = stored.day + stored.act.days > since
-        if is_recent and is_undone(total, stored):
-            connection.execute(_WITHDRAW, {"id": event_id})
-            continue
-        grown = with_late_ads(by_format, stored) if is_recent else stored
-        known[event_id] = corrected = recount(by_format, total, grown)
-        if corrected != stored or (rewrites_all and stored.day > 0):
+    for event_id, corrected in kept.items():
+        if corrected != known[event_id] or (rewrites_all and corrected.day > 0):
             connection.execute(_UPDATE, {**_values(connection, check, corrected), "id": event_id})
-    found = (
-        recount(by_format, total, one) for one in find_acts(by_format, [*known.values()], since)
-    )
-    new = [one for one in found if not is_undone(total, one)]
+    stop = lasting_stop(kept.values())
     for one in new:
-        is_news = _is_news(check, one, is_lasting_stop=one is lasting_stop(new))
+        # Late ads can put a cutback before a known stop, which has told of that fall already.
+        is_told = one.kind is Kind.ADS_CUT_BACK and stop is not None and one.day < stop.day
+        is_news = not is_told and _is_news(check, one, is_lasting_stop=one is lasting_stop(new))
         # A first check finds at once what earlier checks would have established one by one.
         wait = TODAY - one.day if is_news and check.counted_before else one.act.established_after
         told = one._replace(act=replace(one.act, established_after=wait))

@@ -6,6 +6,7 @@ from datetime import date, datetime
 from typing import Protocol
 
 from ppcfetch.activity.acts import Act
+from ppcfetch.activity.thresholds import SHORTEST_STOP
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.news_kinds import NEWS, MoveKind, NewsKind
@@ -131,6 +132,14 @@ class Event:
     """The name of an account that has made a move for the owner, if the owner has another name."""
     is_past: bool = False
     """Whether the row is told for a period that has ended, so that no sentence may say "now"."""
+    replaces_stop: bool = False
+    """Whether the row of a cutback also stands for the correction of a false stop."""
+
+    @property
+    def is_correction(self) -> bool:
+        """Whether it is a return so early that the stop before was only a delay of the archive."""
+        is_return = self.kind is Kind.ADS_RESUMED
+        return is_return and self.act is not None and self.act.absent_days < SHORTEST_STOP
 
     @property
     def first_day(self) -> date:

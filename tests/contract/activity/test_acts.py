@@ -111,6 +111,31 @@ def test_ads_that_are_listed_late_take_a_false_fall_back(rival, lasting, rows):
     assert list(map(str, rival.lines())) == rows
 
 
+@pytest.mark.parametrize(("last", "added"), [(-23, []), (-12, [("ads_cut_back", False)])])
+def test_a_late_ad_that_has_ended_moves_a_stop_without_news(rival, last, added):
+    rival.runs(20, days(-500, -25))
+    late = rival.runs(1, days(-24, last))
+    rival.checked(-5, without=late)
+    assert rival.acts() == [("ads_stopped", -25, 20, True)]
+
+    rival.checked(0, 0)
+
+    assert [(kind, is_news) for kind, *_, is_news in rival.acts()] == added
+    assert f"shows no ad since {rival.date(last)};" in str(rival.lines()[-1])
+
+
+def test_a_stop_that_proves_a_cutback_gets_one_correction_which_names_the_cutback(rival):
+    rival.runs(20, days(-500, -25))
+    rival.checked(-5, without=rival.runs(1, days(-24)))
+    rival.acts()
+
+    rival.checked(0, 0)
+
+    assert ("ads_cut_back", -25, 19, True) in rival.acts()
+    [line] = rival.lines()
+    assert str(line).startswith("Shoes had not stopped, but cut back from 20 to 1 running ad after")
+
+
 def test_a_return_ranks_before_its_stop_and_stands_for_the_own_account(rival):
     rival.runs(6, days(-500, -60) + days(-3))
     rival.checked(-7, 0)

@@ -35,7 +35,8 @@ WHERE domain = ANY(CAST(:domains AS text[])) AND running_ads = 0
 _SINCE = planned_once(f"""
 SELECT domain, running_ads, ARRAY(
     SELECT day FROM events
-    WHERE domain = domain_activity.domain AND kind = '{Kind.ADS_RESUMED}' ORDER BY day
+    WHERE domain = domain_activity.domain AND kind = '{Kind.ADS_RESUMED}' AND NOT is_withdrawn
+    ORDER BY day
 ) AS returns
 FROM domain_activity WHERE domain = ANY(CAST(:domains AS text[]))
 """)

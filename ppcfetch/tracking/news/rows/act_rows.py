@@ -145,6 +145,21 @@ def _act_above(row: Event, windows: Sequence[tuple[ActWindow, int]]) -> int | No
     return max((act for days, act in windows if all(map(days.includes, moves))), default=None)
 
 
+def fold_corrections(events: list[Event]) -> list[Event]:
+    """Return the events, with one row for a false stop's correction and the cutback that it was."""
+    corrected = {(event.domain, event.fetch_id) for event in events if event.is_correction}
+    if not corrected:
+        return events
+    rows = [
+        replace(event, replaces_stop=(event.domain, event.fetch_id) in corrected)
+        if event.kind is Kind.ADS_CUT_BACK
+        else event
+        for event in events
+    ]
+    told = {(row.domain, row.fetch_id) for row in rows if row.replaces_stop}
+    return [row for row in rows if not (row.is_correction and (row.domain, row.fetch_id) in told)]
+
+
 def fold_returns(events: list[Event]) -> list[Event]:
     """Return the events, without those that another row of the same return stands for.
 
@@ -166,7 +181,7 @@ def _row_of(event: Event, returns: list[Event]) -> Event | None:
         later = (one.day for one in returns if one.day > event.day)
         return replace(event, resumed_on=next(later, None))
     back = next((one for one in returns if one.day <= event.day < one.day + RECENT), None)
-    if back and event.kind is Kind.ADS_LAUNCHED:
+    if back and event.kind is Kind.ADS_LAUNCHED and not back.is_correction:
         return replace(event, parts=[event, back])
     is_back = event.kind is Kind.ADVERTISER_ACTIVE and event.away_since is not None
     return None if back and is_back and event.verdict is Verdict.OWN else event

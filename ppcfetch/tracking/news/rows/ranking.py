@@ -13,6 +13,7 @@ from ppcfetch.news_kinds import Weight as Weight  # noqa: PLC0414 - offered here
 from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.rows.act_rows import (
+    fold_corrections,
     fold_payers,
     fold_returns,
     fold_stops,
@@ -144,7 +145,7 @@ def merge(events: Iterable[Event], *, folds_moves: bool = True) -> list[Event]:
     What a stop explains is left out, and so is what a return does; see `act_rows`.
     Merge before `selection.with_details`, and only once, as `read_ranked_news` does.
     """
-    events = fold_returns(list(events))
+    events = fold_returns(fold_corrections(list(events)))
     events = without_launching_accounts(events) if folds_moves else events
     latest_first = sorted(_merge_returns(events), key=lambda one: (one.day, one.id), reverse=True)
     arrivals: dict[tuple[str, str | None], list[Event]] = {}

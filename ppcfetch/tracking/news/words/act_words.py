@@ -15,7 +15,7 @@ from babel.lists import format_list
 
 from ppcfetch.activity.acts import FALLS, Act, days_of_ads
 from ppcfetch.activity.levels import is_big_difference
-from ppcfetch.activity.thresholds import LATE, RUNNING, SETTLED
+from ppcfetch.activity.thresholds import LATE
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.news_kinds import Kind, MoveKind
@@ -125,9 +125,12 @@ def _cutback(event: Event, act: Act, today: date) -> tuple[str, str, str]:
     if act.after >= act.before:  # Ads that soon ended too have filled the gap on the later day.
         what = _("from {}").format(_count_running(act.before))
     if event.is_owners:
-        return event.row.sentence, what, rest
+        corrected = _("{who} had not stopped, but cut back {what}")
+        return corrected if event.replaces_stop else event.row.sentence, what, rest
     paid = _("; {} had paid for {} of the ads that ended")
     rest += paid.format(isolate(event.advertiser), number(_paid(event, act)))
+    if event.replaces_stop:
+        return _("The ads for {domain} had not stopped, but fell {what}"), what, rest
     return _("The ads for {domain} fell {what}"), what, rest
 
 
@@ -149,9 +152,7 @@ def _stop(event: Event, act: Act, today: date) -> tuple[str, str, str]:
 
 def _return(event: Event, act: Act, today: date) -> tuple[str, str, str]:
     ads, when = count_ads(event.ads), _when(event, act, today)
-    if (
-        act.absent_days < SETTLED - RUNNING
-    ):  # So the stop before it was only a delay of the archive.
+    if event.is_correction:
         return _("{who} had not stopped: the archive was late in listing {what}"), ads, ""
     if event.is_owners:
         sentence = event.row.sentence
