@@ -2,6 +2,7 @@
 
 A cut of 25% in half of the ads has a reach of 0.125. An act without an amount has the fixed size of
 its kind; see `news_kinds.NEWS`. A row of moves with less than `LEAST_REACH` is a minor change.
+A launch or a fall also counts by its number of ads, so that 100 to 200 comes before 2 to 7.
 """
 
 from ppcfetch.activity.acts import Act
@@ -10,6 +11,8 @@ from ppcfetch.news_kinds import MoveKind
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.phrases.moves import LEAST_REACH, weigh_move
 
+_USUAL_ADS = 20
+"""An act of so many ads has the size of its kind. The largest acts have twice that size."""
 _OF_ENDED_STOP = 0.2
 """A stop keeps this part of its reach once the rival is back."""
 
@@ -34,7 +37,8 @@ def has_little_reach(row: Event) -> bool:
 
 def _reach_of_act(event: Event, act: Act) -> float:
     share = min(1, event.ads / max(act.before, act.after, MANY_ADS))
-    return event.row.size * share * (_OF_ENDED_STOP if event.resumed_on else 1)
+    size = event.row.size * 2 * event.ads / (event.ads + _USUAL_ADS)
+    return size * share * (_OF_ENDED_STOP if event.resumed_on else 1)
 
 
 def _net_fall(change: Event) -> float:
