@@ -8,14 +8,32 @@ from datetime import date, timedelta
 from typing import NamedTuple
 
 from babel.dates import format_date
+from babel.lists import format_list
 
-from ppcfetch.activity.comparison import Comparison, is_count_outdated, is_whole_month, rounded
+from ppcfetch.activity.comparison import (
+    Comparison,
+    compare,
+    is_count_outdated,
+    is_whole_month,
+    rounded,
+    shifted_formats,
+)
 from ppcfetch.activity.levels import Activity, is_big_difference
 from ppcfetch.activity.thresholds import MONTH, RUNNING, SETTLED, STRAY_SHARE, WEEK
-from ppcfetch.words import LOCALE, _, day_in_words, days_in_words, number
+from ppcfetch.archive.ad import AdFormat
+from ppcfetch.days import ACTIVE
+from ppcfetch.words import LOCALE, _, day_in_words, days_in_words, isolate, number
 from ppcfetch.words import day as format_day
 
+LATE_ADS_NOTE = _("Google lists new ads late, so the counts of the last 14 days may still rise.")
+
 _DAY = timedelta(days=1)
+_FORMAT_WENT = {
+    AdFormat.TEXT: _("text ads went from {} to {}"),
+    AdFormat.IMAGE: _("image ads went from {} to {}"),
+    AdFormat.VIDEO: _("video ads went from {} to {}"),
+    AdFormat.UNKNOWN: _("other ads went from {} to {}"),
+}
 
 
 class _Remark(NamedTuple):
@@ -27,6 +45,8 @@ class _Remark(NamedTuple):
     """Whether the words tell of a change within the period, which a replaced set is not."""
     began: int = 0
     """The new ads that the words have counted."""
+    none_since: date | None = None
+    """The day of the last showing, if the words say that no ad has run since."""
 
     def __str__(self) -> str:
         if not self.is_provisional:
@@ -63,6 +83,41 @@ def describe_before(numbers: Comparison) -> str:
     return words.format(about if before else _("none")) if before or numbers.ads else ""
 
 
+def describe_count(numbers: Comparison) -> str:
+    """Return the first number of a period: "22 running ads" or "At least 13 running ads"."""
+    if not numbers.ads:
+        return _("No running ads")
+    words = _("{} running ad") if rounded(numbers.ads) <= 1 else _("{} running ads")
+    count = words.format(write_ads(numbers.ads))
+    return _("At least {}").format(count) if numbers.is_lower_bound else count
+
+
+def describe_formats(activity: Activity, numbers: Comparison) -> str:
+    """Return how the formats have shifted beneath two similar numbers, if they have."""
+    shifts = [
+        _FORMAT_WENT[name].format(*map(number, ads))
+        for name, ads in shifted_formats(activity, numbers).items()
+    ]
+    return str(format_list(shifts, locale=LOCALE))
+
+
+def tell_difference(name: str, activity: Activity, last: date, today: date) -> str:
+    """Return the numbers of the 30 days up to `last` as a sentence, if they differ much.
+
+    The sentence takes the place of "no major news".
+    """
+    first = last - ACTIVE + _DAY
+    numbers = compare(activity, first, last)
+    if formats := describe_formats(activity, numbers):
+        return _("At {}, {}.").format(isolate(name), formats)
+    if not numbers.difference:
+        return ""
+    dated, remark = date_count(activity, first, last, today), remark_on(activity, numbers, today)
+    before = (", {}" if numbers.direction else " ({})").format(describe_before(numbers))
+    figures = describe_count(numbers).lower() + dated + before + (str(remark) and f"; {remark}")
+    return (_("{} had {}.") if dated else _("{} has {}.")).format(isolate(name), figures)
+
+
 def remark_on(activity: Activity, numbers: Comparison, today: date) -> _Remark:
     """Return the one remark that a period's numbers need, which may be empty."""
     day, running = numbers.day, activity.running_on(numbers.day)
@@ -76,7 +131,8 @@ def remark_on(activity: Activity, numbers: Comparison, today: date) -> _Remark:
     removals = activity.removals(since, day)
     if numbers.is_fall_by_removal or is_big_difference(running + sum(removals.values()), running):
         return _count(_("{} left the archive {}"), removals, today)
-    return _explain_peak(activity, numbers, today)._replace(is_provisional=numbers.is_provisional)
+    is_provisional = numbers.is_provisional and not numbers.is_lower_bound
+    return _explain_peak(activity, numbers, today)._replace(is_provisional=is_provisional)
 
 
 def _why_none(activity: Activity, numbers: Comparison, today: date) -> _Remark:
@@ -93,7 +149,7 @@ def _why_none(activity: Activity, numbers: Comparison, today: date) -> _Remark:
         return _Remark()
     words = _("none since {}").format(day_in_words(last_shown, today))
     is_provisional = (activity.checked_on - last_shown).days < SETTLED
-    return _Remark(words, is_provisional, is_news=last_shown >= numbers.first - _DAY)
+    return _Remark(words, is_provisional, last_shown >= numbers.first - _DAY, none_since=last_shown)
 
 
 def _is_emptied(activity: Activity, last_shown: date, removed: int) -> bool:

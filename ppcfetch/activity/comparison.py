@@ -8,13 +8,14 @@ doubled by a replaced set of ads, or be low because the archive is late. Its arr
 needs the levels to agree, and a fall to have settled. Removed ads make no fall.
 """
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import date, timedelta
 from statistics import fmean, median_high
 
 from ppcfetch.activity.levels import Activity, is_big_difference
-from ppcfetch.activity.thresholds import RUNNING, SETTLED, WEEK
+from ppcfetch.activity.thresholds import BIG_SHARE, FEW_ADS, RUNNING, SETTLED, WEEK
+from ppcfetch.archive.ad import AdFormat
 from ppcfetch.days import ACTIVE
 
 _DAY = timedelta(days=1)
@@ -45,6 +46,8 @@ class Comparison:
     """Whether the numbers show a fall so young that ads which are listed late may undo it."""
     is_fall_by_removal: bool = False
     """Whether the numbers show a fall only because ads have left the archive."""
+    is_lower_bound: bool = False
+    """Whether `ads` is a low count of today, to which ads that are listed late often add many."""
 
     @property
     def difference(self) -> int:
@@ -94,12 +97,45 @@ def compare(activity: Activity, first: date, last: date, *, is_over: bool = Fals
     numbers = Comparison(first, last, day, earlier, ads, average is not None, is_outdated, before)
     if ads is None or before is None or not (direction := numbers.difference):
         return numbers
+    is_latest = average is None and day >= activity.checked_on - _DAY
+    numbers = replace(numbers, is_lower_bound=is_latest and direction < 0 < ads)
     removed = _lost_by_removal(activity, numbers) if direction < 0 else 0
     if _direction(max(before - removed, 0), ads) != direction:
         return replace(numbers, is_fall_by_removal=True)
     has_arrow = numbers.is_average or _do_levels_agree(activity, numbers)
     is_provisional = direction < 0 and _is_young_fall(activity, before, day)
     return replace(numbers, direction=direction * has_arrow, is_provisional=is_provisional)
+
+
+def shifted_formats(activity: Activity, numbers: Comparison) -> Mapping[AdFormat, tuple[int, int]]:
+    """Return the earlier and later ads of the formats that differ much, although the totals do not.
+
+    A shift in the last days of a period hardly shows in its averages, so its last day counts too.
+    """
+
+    def by_format(first: date, last: date) -> Mapping[AdFormat, int]:
+        start, end = (max((day - activity.first_day).days, 0) for day in (first, last + _DAY))
+        return {name: rounded(fmean(ads[start:end])) for name, ads in activity.counts.items()}
+
+    if not numbers.is_level:
+        return {}
+    before = by_format(*numbers.earlier)
+    for first in (numbers.day, numbers.first) if numbers.is_average else (numbers.day,):
+        after = by_format(first, numbers.day)
+        totals = sum(before.values()), sum(after.values())
+        least = max(FEW_ADS, BIG_SHARE * max(totals))
+        names = [name for name in before if abs(after[name] - before[name]) >= least]
+        if names and not is_big_difference(*totals):
+            return {name: (before[name], after[name]) for name in names}
+    return {}
+
+
+def measure_difference(activity: Activity, numbers: Comparison) -> float:
+    """Return by how many ads the two numbers or a format differ; 0 if neither differs much."""
+    if numbers.difference:
+        return abs((numbers.ads or 0) - (numbers.before or 0))
+    shifts = shifted_formats(activity, numbers).values()
+    return max((abs(after - before) for before, after in shifts), default=0)
 
 
 def _direction(before: float, after: float) -> int:

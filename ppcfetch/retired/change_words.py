@@ -31,7 +31,8 @@ def remark_on_count(activity: Activity, first: date, last: date, today: date) ->
     remark = remark_on(activity, numbers, today)
     change = "" if remark.words else describe_before(numbers)
     is_steady = numbers.is_level and not remark.is_news
-    figures = remark.is_provisional, remark.began, numbers.direction
+    is_provisional = remark.is_provisional or (numbers.is_lower_bound and numbers.is_provisional)
+    figures = is_provisional, remark.began, numbers.direction
     return _Remark(remark.words or change, bool(change), is_steady, *figures)
 
 

@@ -46,7 +46,7 @@ def overview_of(kept: KeptList) -> Mapping[str, object]:
     page = args.get("changes", 1, type=int)
     shown = _ALL if args.get("offers") == "all" else _FIRST
     found = services().catalogue.read(
-        read_overview, kept.id, period, user.id, page=page, offers=shown
+        read_overview, kept.id, period, user.id, page=page, offers=shown, is_over=is_over(period)
     )
     secret = offer_links().secret_of(kept.id, user.id) if kept.can_edit else None
     most = max((trend.active for trend in found.trends.values() if trend), default=0)
@@ -58,7 +58,6 @@ def overview_of(kept: KeptList) -> Mapping[str, object]:
         "period_name": name_period(period),
         "charted_name": name_period(period.charted),
         "within": partial(_within, kept.id),
-        "opening": _tell_opening(found),
         "offers": _by_state(found.listed.offers),
         "steps": found.listed.steps,
         "more_offers": found.listed.more,
@@ -83,7 +82,7 @@ def name_period(period: Period) -> str:
 
 
 def _facts(found: Overview) -> Mapping[str, object]:
-    """Return the values of `lists/facts.html`."""
+    """Return the values of `lists/facts.html`, and the page's first sentences."""
     roles, period, page = found.listed.roles, found.period, request.args.get("facts", 1, type=int)
     some = services().catalogue.read(
         read_facts_page, roles, period, require_user().id, page=page, is_over=is_over(period)
@@ -94,8 +93,12 @@ def _facts(found: Overview) -> Mapping[str, object]:
     shown = show_side_by_side(some.facts, period.last, archive_today(), told_stops=stopped)
     names = services().catalogue.read(read_brand_names, some.domains)
     rivals = {domain: facts for domain, facts in shown.items() if domain in roles.rivals}
-    standout = tell_standout(rivals, names) if some.page == 1 and not found.opening else None
+    changed = {domain: facts for domain, facts in shown.items() if facts.difference}
+    among = changed if changed and changed.keys().isdisjoint(rivals) else rivals
+    is_told = not found.opening and (some.page == 1 or changed)
+    standout = tell_standout(among, names) if is_told else None
     return {
+        "opening": "" if changed and standout else _tell_opening(found),
         "in_figures": standout[1] if standout else "",
         "facts_of": some,
         "idle": {domain for domain, one in some.facts.items() if one.running_ads == 0},

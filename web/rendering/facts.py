@@ -8,10 +8,17 @@ from statistics import median_low
 from babel.lists import format_list
 
 from ppcfetch.activity.acts import FALLS
-from ppcfetch.activity.change_words import date_count, describe_before, remark_on, write_ads
-from ppcfetch.activity.comparison import Comparison, rounded
+from ppcfetch.activity.change_words import (
+    date_count,
+    describe_before,
+    describe_count,
+    describe_formats,
+    remark_on,
+    write_ads,
+)
+from ppcfetch.activity.comparison import Comparison, measure_difference, rounded
 from ppcfetch.activity.levels import Activity, is_big_difference
-from ppcfetch.activity.thresholds import HORIZON, RUNNING, SETTLED
+from ppcfetch.activity.thresholds import HORIZON, SETTLED
 from ppcfetch.catalogue.words import FORMATS, count_ads
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.reports.facts import Facts
@@ -47,7 +54,7 @@ class ShownFacts:
     rest: str
     chart: ActivityChart
     is_steady: bool = False
-    """Whether the count is known to have had no big change."""
+    """Whether the count and the formats are known to have had no big change."""
     dated: str = ""
     """The first part of `change`: "on average", or the day of an older count."""
     remark: str = ""
@@ -62,6 +69,15 @@ class ShownFacts:
     """The first number, such as "22" or "under 1". Empty if there is none."""
     basis: str = ""
     """The sentence that explains the second number beside a count. A page has it once."""
+    formats: str = ""
+    """A sentence on how the formats have shifted beneath two similar numbers."""
+    none_since: date | None = None
+    """The day of the last showing, if the `caveat` says that no ad has run since."""
+
+    @property
+    def difference(self) -> float:
+        """By how many ads the two numbers or a format differ; 0 if neither differs much."""
+        return measure_difference(self.facts.activity, self.facts.numbers)
 
     @property
     def phrase(self) -> str:
@@ -87,10 +103,7 @@ def show_facts(
     if numbers.ads is None:
         why = _("Its ads were removed from the archive, and no check saw until when they ran.")
         return ShownFacts(facts, _("No count"), dated, why, chart, dated=dated)
-    figure = write_ads(numbers.ads)
-    is_single = numbers.ads and rounded(numbers.ads) <= 1
-    count = (_("{} running ad") if is_single else _("{} running ads")).format(figure)
-    count = count if numbers.ads else _("No running ads")
+    figure, count = write_ads(numbers.ads), describe_count(numbers)
     if numbers.is_outdated:
         return ShownFacts(facts, count, dated, "", chart, dated=dated, figure=figure)
     before, remark = describe_before(numbers), remark_on(activity, numbers, today)
@@ -100,6 +113,7 @@ def show_facts(
         rest.append(_("Its ads were removed from the archive."))
     elif remark.words and not (facts.running_ads or is_stop_told):
         rest.append(_("Google’s public archive may not show every ad."))
+    formats = describe_formats(activity, numbers)
     basis = _("The second number is the daily average from {} to {}.")
     return ShownFacts(
         facts,
@@ -107,13 +121,15 @@ def show_facts(
         dated + (before and second.format(before)) + (str(remark) and f"; {remark}"),
         " ".join(filter(None, rest)),
         chart,
-        numbers.is_level and not remark.is_news,
+        numbers.is_level and not (remark.is_news or formats),
         dated=dated,
         remark=before,
         caveat=str(remark),
         direction=numbers.direction,
         past_day=facts.day if facts.day < activity.checked_on else None,
         figure=figure,
+        formats=formats and _("Its {}.").format(formats),
+        none_since=remark.none_since,
         basis=""
         if numbers.is_average or not before
         else basis.format(*map(format_day, numbers.earlier)),
@@ -158,13 +174,12 @@ def tell_standout(
 ) -> tuple[DomainName, str] | None:
     """Return a rival and its figures as a sentence, for a page that no row leads.
 
-    The rival is the one with the biggest difference under an arrow, or else with the most ads.
+    The rival is the one with the biggest difference, arrows first, or else with the most ads.
     """
 
-    def prominence(domain: DomainName) -> tuple[float, float]:
-        numbers = rivals[domain].facts.numbers
-        ads = numbers.ads or 0
-        return numbers.direction * (ads - (numbers.before or 0)), ads
+    def prominence(domain: DomainName) -> tuple[bool, float, float]:
+        shown = rivals[domain]
+        return bool(shown.direction), shown.difference, shown.facts.numbers.ads or 0
 
     current = (domain for domain, shown in rivals.items() if not shown.facts.is_outdated)
     domain = max(current, key=prominence, default=None)
@@ -172,7 +187,7 @@ def tell_standout(
         return None
     shown, name = rivals[domain], isolate(names.get(domain.name) or domain.unicode)
     sentence = _("{} had {}.") if shown.dated else _("{} has {}.")
-    return domain, sentence.format(name, shown.phrase)
+    return domain, f"{sentence.format(name, shown.phrase)} {shown.formats}".strip()
 
 
 def _describe_started(facts: Facts, told: int) -> str:
@@ -220,7 +235,7 @@ def _chart(facts: Facts, axis: TimeAxis, today: date) -> ActivityChart:
         (first - activity.first_day).days, max((axis.last - activity.first_day).days + 1, 0)
     )
     in_doubt = (activity.first_day + index * _DAY for index in activity.unseen)
-    steps = filter(_is_a_step, facts.acts)
+    steps = (act for act in facts.acts if not act.is_correction)
     marks = (mark for mark in map(_mark, steps) if mark.day <= axis.last)
     return ActivityChart(
         axis,
@@ -257,13 +272,6 @@ def _marks_of_removals(activity: Activity, axis: TimeAxis, today: date) -> Itera
     for when, ads in activity.big_removals(axis.first, axis.last).items():
         words = _("{} left the archive on {}").format(count_ads(ads), day_in_words(when, today))
         yield ChartMark(when, Kind.TAKEN_DOWN, _("Removal"), words, ads=ads)
-
-
-def _is_a_step(event: Event) -> bool:
-    """A return that only says "had not stopped" is no step of the chart."""
-    if event.kind is not Kind.ADS_RESUMED or event.act is None:
-        return True
-    return event.act.absent_days >= SETTLED - RUNNING
 
 
 def _mark(event: Event) -> ChartMark:

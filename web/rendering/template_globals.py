@@ -5,7 +5,7 @@ from datetime import datetime
 from flask import Flask, current_app, request
 from jinja2 import StrictUndefined
 
-from ppcfetch.activity.change_words import write_ads
+from ppcfetch.activity.change_words import LATE_ADS_NOTE, write_ads
 from ppcfetch.archive.only_country import country_note, no_ads_note, why_no_look_up
 from ppcfetch.archive.pace import Lane, read_pace
 from ppcfetch.archive.sources.source import Feature
@@ -58,6 +58,7 @@ def install(app: Flask) -> None:
     app.jinja_env.filters["country"] = country
     app.jinja_env.globals.update(
         DOUBT_NOTE=DOUBT_NOTE,
+        LATE_ADS_NOTE=LATE_ADS_NOTE,
         ad_text=ad_text,
         ago=ago,
         archive_ad=archive_ad,

@@ -258,7 +258,9 @@ def _describe_rivals_without_rows(
         if numbers.ads is None or numbers.is_outdated:
             words = _("We have no figures for {} in this period.").format(name)
         elif domain not in changed and _key_of_figures(report) not in report.left_out:
-            words = _("{} had {}.").format(name, shown.phrase)
+            words = _("{} had {}.").format(name, shown.phrase) + (
+                shown.formats and f" {shown.formats}"
+            )
         elif numbers.ads or shown.facts.ads or shown.facts.unread_ads:
             words = _("{} advertised in this period.").format(name)
         else:

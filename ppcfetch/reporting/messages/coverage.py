@@ -30,7 +30,7 @@ class Coverage:
     unread: Sequence[str] = ()
     """The names of those without news so far, whose ads were checked but are not all read."""
     has_lesser: bool = False
-    """Whether some domains have only minor changes or new ads, so that "the others" is unclear."""
+    """Whether some domains have changed without an update, so that "the others" is unclear."""
     last_checks: Mapping[str, datetime | None] = field(default_factory=dict, hash=False)
     """By name, the last check of each `unchecked` one; None if it has had none."""
 
@@ -38,6 +38,11 @@ class Coverage:
     def newly_failing(self) -> Sequence[str]:
         """The names of those whose failure is worth a notification. It is that only once."""
         return [name for name, began in self.failing.items() if self.is_recent(began)]
+
+    @property
+    def has_checks(self) -> bool:
+        """Whether any domain without news was checked since the notification before."""
+        return bool(self.quiet_domains or self.quiet_advertisers or self.unread)
 
     def is_recent(self, when: datetime) -> bool:
         """Return whether a time lies between the notification before and this one."""

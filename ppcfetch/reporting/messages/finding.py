@@ -43,7 +43,11 @@ from ppcfetch.reporting.messages.layout import (
 )
 from ppcfetch.reporting.messages.notice import MAX_DOMAINS, MAX_FINDINGS, Notice, isolate
 from ppcfetch.reporting.messages.rhythm import Rhythm, is_time_zone
-from ppcfetch.reporting.messages.running_ads import with_running_ads
+from ppcfetch.reporting.messages.running_ads import (
+    read_differences,
+    with_biggest_difference,
+    with_running_ads,
+)
 from ppcfetch.reporting.messages.scope import ALERTS, DOMAINS, HAS_EVENTS, IS_UNTOLD
 from ppcfetch.reporting.messages.subscriptions import Channel, Subscription, describe_rhythm
 from ppcfetch.reporting.messages.watch_notes import read_watch_notes
@@ -222,7 +226,10 @@ class _Draft:
         is_due = self._has_news or is_wanted or self._is_test
         if not (is_due or coverage.newly_failing or stoppages):
             return None
-        if items and (self._has_news or not (coverage.newly_failing or stoppages)):
+        is_quiet = not (self._has_news or coverage.newly_failing or stoppages)
+        if items or stoppages:
+            coverage = self._with_differences(coverage)
+        if items and (self._has_news or is_quiet):
             notice = self._laid_out()
             notice = replace(notice, notes=(*notice.notes, *coverage.notes()))
         elif stoppages:
@@ -234,6 +241,9 @@ class _Draft:
             notice = Notice(nothing, f"{nothing}.")
         else:
             notice = coverage.notice()
+        today = archive_day(self.now)
+        if is_quiet and self._is_weekly_digest and (items or coverage.has_checks):
+            notice = with_biggest_difference(self._connection, notice, self._subscription.id, today)
         full = _("The alert for {} is full. Choose less common words.")
         notes = (full.format(one.domain) for one in self._alerts if one.is_full)
         notice = replace(
@@ -248,9 +258,20 @@ class _Draft:
         if (country := read_only_country(self._connection)) or is_weekly:
             notice = replace(notice, reason=f"{country_note(country)} {notice.reason}")
         if is_weekly:
-            today = archive_day(self.now)
             notice = with_running_ads(self._connection, notice, self._subscription.id, today)
         return notice if notice.list_name else self._with_list_name(notice)
+
+    @property
+    def _is_weekly_digest(self) -> bool:
+        return self._subscription.choice.rhythm is Rhythm.WEEKLY and not self._is_for_program
+
+    def _with_differences(self, coverage: Coverage) -> Coverage:
+        """Return a coverage that does not call the other domains quiet if their numbers differ."""
+        if coverage.has_lesser or not self._is_weekly_digest:
+            return coverage
+        today, told = archive_day(self.now), self._told_domains
+        differences = read_differences(self._connection, self._subscription.id, today, told)
+        return replace(coverage, has_lesser=any(differences))
 
     def _stoppages(self) -> Sequence[str]:
         """Return what has stopped. Without news, that is worth one notification a day."""

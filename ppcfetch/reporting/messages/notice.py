@@ -11,7 +11,7 @@ from typing import Any, Self
 import msgspec
 
 from ppcfetch.catalogue.wordings import Change
-from ppcfetch.words import _
+from ppcfetch.words import _, number
 from ppcfetch.words import isolate as isolate  # noqa: PLC0414 - offered here too
 
 MAX_DOMAINS = 50
@@ -107,6 +107,12 @@ class RunningAds:
     """The earlier average and any remark, after the day of an older count."""
     heading: str = ""
     """The list that it stands under. Empty if the table needs no such headings."""
+    is_lower_bound: bool = False
+
+    @property
+    def figure(self) -> str:
+        """The count in words, such as "44" or "at least 13"."""
+        return (_("at least {}") if self.is_lower_bound else "{}").format(number(self.ads))
 
 
 @dataclass(frozen=True, slots=True)
@@ -152,7 +158,7 @@ class Notice:
     running: tuple[RunningAds, ...] = ()
     """The domains with the most running ads. Only the weekly e-mail has any."""
     more_running: str = ""
-    """How many domains are left out of those, in words."""
+    """The note beneath those: how many domains are left out, and why a count may rise."""
 
     @classmethod
     def from_json(cls, stored: Mapping[str, Any]) -> Self:

@@ -1,16 +1,23 @@
 """The weekly e-mail's table of who runs the most ads, in the words of the site's pages."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import date, timedelta
 
 from sqlalchemy import Connection, text
 
 from ppcfetch.activity.busiest import read_busiest
-from ppcfetch.activity.change_words import date_count, describe_before, remark_on
-from ppcfetch.activity.comparison import compare
+from ppcfetch.activity.change_words import (
+    LATE_ADS_NOTE,
+    date_count,
+    describe_before,
+    describe_formats,
+    remark_on,
+    tell_difference,
+)
+from ppcfetch.activity.comparison import Comparison, compare, measure_difference
 from ppcfetch.activity.levels import Activity
-from ppcfetch.activity.store import read_activity
+from ppcfetch.activity.store import read_activity, read_each_activity
 from ppcfetch.catalogue.figures import ACTIVE
 from ppcfetch.catalogue.titles import read_titles
 from ppcfetch.domains.domain_name import DomainName
@@ -44,12 +51,13 @@ def with_running_ads(
     for domain in busiest:
         link = Link(isolate(titles[domain]), f"/domains/{domain.name}")
         activity, shown = counted[domain.name], lists[domain][:_LISTS]
-        change = _describe_change(activity, today)
+        numbers = _compare(activity, today)
+        change = _describe_change(activity, numbers, today)
         if others := len(lists[domain]) - len(shown):
             also = plural(others, "also in {} more list", "also in {} more lists")
             change = "; ".join(filter(None, (change, also)))
         for list_id, heading in shown:
-            row = RunningAds(link, activity.running_ads, change, heading)
+            row = RunningAds(link, activity.running_ads, change, heading, numbers.is_lower_bound)
             by_list.setdefault((list_id, heading), []).append(row)
     rest = len(followed) - len(busiest)
     more = plural(
@@ -57,13 +65,39 @@ def with_running_ads(
         "{} more has fewer running ads or no recent count.",
         "{} more have fewer running ads or no recent count.",
     )
+    table = tuple(row for rows in by_list.values() for row in rows)
+    late = LATE_ADS_NOTE if any(row.is_lower_bound for row in table) else ""
     named = (one.name for one in busiest if one.advertiser_id)
     return replace(
         notice,
-        running=tuple(row for rows in by_list.values() for row in rows),
-        more_running=more if rest else "",
+        running=table,
+        more_running=f"{more} {late}".strip() if rest else late,
         advertisers=tuple(sorted({*notice.advertisers, *named})),
     )
+
+
+def read_differences(
+    connection: Connection, subscription_id: int, today: date, without: Collection[DomainName] = ()
+) -> Iterator[tuple[float, str]]:
+    """Yield the size of the difference and the name of each domain whose numbers differ much."""
+    followed = map(DomainName, connection.scalars(_DOMAINS, {"id": subscription_id}))
+    for name, activity in read_each_activity(connection, [*{*followed}.difference(without)]):
+        if size := measure_difference(activity, _compare(activity, today)):
+            yield size, name
+
+
+def with_biggest_difference(
+    connection: Connection, notice: Notice, subscription_id: int, today: date
+) -> Notice:
+    """Open a notice that has no update with the numbers that differ most, if any differ much."""
+    _size, name = max(read_differences(connection, subscription_id, today), default=(0, ""))
+    if not name:
+        return notice
+    domain = DomainName(name)
+    title, activity = read_titles(connection, [domain]), read_activity(connection, [domain])
+    lead = tell_difference(title[domain], activity[name], today, today)
+    named = (*notice.advertisers, *filter(None, [domain.advertiser_id]))
+    return replace(notice, subject=lead.removesuffix("."), lead=lead, advertisers=named)
 
 
 def _read_lists(
@@ -80,9 +114,12 @@ def _read_lists(
     }
 
 
-def _describe_change(activity: Activity, today: date) -> str:
-    first = today - ACTIVE + timedelta(days=1)
-    dated = date_count(activity, first, today, today).strip(", ")
-    numbers = compare(activity, first, today)
+def _compare(activity: Activity, today: date) -> Comparison:
+    return compare(activity, today - ACTIVE + timedelta(days=1), today)
+
+
+def _describe_change(activity: Activity, numbers: Comparison, today: date) -> str:
+    dated = date_count(activity, numbers.first, today, today).strip(", ")
     counted = ", ".join(filter(None, (dated, describe_before(numbers))))
-    return "; ".join(filter(None, (counted, str(remark_on(activity, numbers, today)))))
+    remark = str(remark_on(activity, numbers, today)) or describe_formats(activity, numbers)
+    return "; ".join(filter(None, (counted, remark)))

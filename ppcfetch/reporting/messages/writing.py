@@ -110,13 +110,13 @@ def _running_as_text(notice: Notice) -> str:
     if not notice.running:
         return ""
     title = _("Running ads, and their average 30 to 59 days ago")
-    digits = max(len(number(one.ads)) for one in notice.running)
+    digits = max(len(one.figure) for one in notice.running)
 
     def row(one: RunningAds) -> str:
         return fill(
             f"{one.domain.words}: {one.change}" if one.change else one.domain.words,
             WIDTH,
-            initial_indent=f"{number(one.ads):>{digits}}  ",
+            initial_indent=f"{one.figure:>{digits}}  ",
             subsequent_indent=" " * (digits + 4),
             **_WHOLE_WORDS,
         )
@@ -125,7 +125,7 @@ def _running_as_text(notice: Notice) -> str:
         "\n".join(filter(None, (_fill(heading), *map(row, own))))
         for heading, own in groupby(notice.running, lambda one: one.heading)
     )
-    parts = (f"\n{title}\n{'=' * len(title)}", *lists, notice.more_running)
+    parts = (f"\n{title}\n{'=' * len(title)}", *lists, _fill(notice.more_running))
     return "\n\n".join(filter(None, parts))
 
 

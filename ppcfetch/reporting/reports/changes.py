@@ -148,6 +148,7 @@ def read_changes(  # noqa: PLR0913 - its released arguments stay
     with_feeds: bool = True,
     unticked: Collection[str] = (),
     with_payers: bool = True,
+    is_over: bool = False,
 ) -> Sequence[Changes]:
     """Return the rivals of which there is something to say, the one with the most important first.
 
@@ -178,7 +179,8 @@ def read_changes(  # noqa: PLR0913 - its released arguments stay
     [with_ad] = news.detailed([one for own in detailed for one in own[:listed]])
     [without_ad] = news.detailed(list(others), ads=0)
     shown = [
-        _renamed(_without_later_count(one, period), names or {}) for one in with_ad + without_ad
+        _renamed(_without_later_count(in_tense_of(period, one, is_over=is_over)), names or {})
+        for one in with_ad + without_ad
     ]
     edited = {key.partition("/")[0] for key in unticked}
     shown = [_with_bare_messages(one) if one.domain.name in edited else one for one in shown]
@@ -283,9 +285,8 @@ def _is_told(event: Event) -> bool:
     return event.row.is_reported
 
 
-def _without_later_count(event: Event, period: Period) -> Event:
+def _without_later_count(row: Event) -> Event:
     """Return a row whose sentence does not speak of now, if the period is over."""
-    row = in_tense_of(period, event)
     return replace(row, running_ads=None) if row.act and row.is_past else row
 
 

@@ -147,6 +147,7 @@ def read_competitor_report(
         listed=BIGGEST if brief.is_concise else 2 * BIGGEST,
         with_feeds=brief.is_concise,
         with_payers=brief.listed_by is None,
+        is_over=is_over,
     )
     every = [brief.edits.promote(_with_unconfirmed_apart(one)) for one in every]
     unconfirmed = (

@@ -112,6 +112,7 @@ def read_overview(
     *,
     page: int = 1,
     offers: int | None = None,
+    is_over: bool = False,
 ) -> Overview:
     """Return the overview of a list that the viewer is known to see.
 
@@ -148,12 +149,12 @@ def read_overview(
         period=period,
         listed=listed,
         trends={domain: trends.get(domain) for domain in compared[:_SIDE_BY_SIDE]},
-        events=[in_tense_of(period, row) for row in events],
+        events=[in_tense_of(period, row, is_over=is_over) for row in events],
         warnings=sum(map(is_warning, ranked)),
         page=page,
         pages=pages,
         is_unfinished=is_unfinished(connection, compared),
-        opening=opening and in_tense_of(period, opening),
+        opening=opening and in_tense_of(period, opening, is_over=is_over),
         further={DomainName(name): more[name] for name in changed},
     )
 

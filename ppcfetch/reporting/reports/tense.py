@@ -7,9 +7,12 @@ from ppcfetch.reporting.reports.period import DAY, Period
 from ppcfetch.tracking.news.event import Event
 
 
-def in_tense_of(period: Period, row: Event) -> Event:
-    """Return a detailed row in the past tense, if the period ended before yesterday."""
-    if period.last >= archive_today() - DAY:
+def in_tense_of(period: Period, row: Event, *, is_over: bool = False) -> Event:
+    """Return a detailed row in the past tense, if the period ended before yesterday.
+
+    `is_over` says that the reader's date has passed the period, as on the 1st of the next month.
+    """
+    if period.last >= archive_today() - DAY and not is_over:
         return row
-    opened = [in_tense_of(period, member) for member in row.opened]
+    opened = [in_tense_of(period, member, is_over=True) for member in row.opened]
     return replace(row, is_past=True, opened=opened)

@@ -11,6 +11,7 @@ from tests.contract.activity.recount import DAY, direction, is_big, period_befor
 _DAY = r"\d+ [A-Z][a-z]+(?: \d{4})?"
 _WHEN = rf"(?:on {_DAY}|between (?:{_DAY}|\d+) and {_DAY})"
 _FACT_LINE = re.compile(
+    r"(?P<at_least>[Aa]t least )?"
     r"(?:(?P<count>\d+|under 1|No) running ads?|No count)(?P<average> on average)?"
     r"(?: (?:on|until) (?P<day>\d+ \w+ \d+))?(?P<outdated>, when we last looked)?"
     r"(?:(?:, | \()(?P<before>[^;.()]+)\)?)?"
@@ -99,6 +100,8 @@ def _check_arrow(said, arrow, seen, counted, *, earlier):
         )
     printed = direction(before, ads)
     assert arrow in {0, printed}, line
+    is_latest = not said["average"] and day >= seen.checked_on - DAY
+    assert bool(said["at_least"]) == (is_latest and printed < 0 < ads), line
     level = mean(seen.levels(*earlier))
     ends = [day - DAY, *[min(day - DAY, seen.checked_on - 11 * DAY)] * (printed < 0)]
     weeks = {direction(level, median(seen.levels(end - 6 * DAY, end))) for end in ends}

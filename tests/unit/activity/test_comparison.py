@@ -124,8 +124,8 @@ def test_an_arrow_needs_three_ads_and_a_quarter(before, after, words):
 @pytest.mark.parametrize(
     ("last_shown", "words"),
     [
-        (4, "8 running ads (about 20 before); provisional"),
-        (13, "8 running ads (about 20 before); provisional"),
+        (4, "At least 8 running ads (about 20 before)"),
+        (13, "At least 8 running ads (about 20 before)"),
         (14, "8 running ads (about 20 before)"),
         (15, "▼ 8 running ads, down from about 20"),
     ],

@@ -31,7 +31,7 @@ def shown(recent, running, *, checked=TODAY, axis=AXIS):
     ("recent", "running", "words"),
     [
         ([], 20, "20 running ads (about 20 before)"),
-        ([8] * 10, 8, "8 running ads (about 20 before); provisional"),
+        ([8] * 10, 8, "At least 8 running ads (about 20 before)"),
         ([8] * 14, 8, "8 running ads, down from about 20"),
         ([16] * 10, 16, "16 running ads (about 20 before)"),
     ],
