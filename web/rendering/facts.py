@@ -73,6 +73,12 @@ class ShownFacts:
     """A sentence on how the formats have shifted beneath two similar numbers."""
     none_since: date | None = None
     """The day of the last showing, if the `caveat` says that no ad has run since."""
+    endings: tuple[str, str] = ("", "")
+    """The `remark` and the `caveat` with their punctuation, as `change` ends with them."""
+    fall_ground: str = ""
+    """What an arrow down rests on in a report."""
+    idle_ground: str = ""
+    """What "none since" rests on in a report."""
 
     @property
     def difference(self) -> float:
@@ -113,12 +119,13 @@ def show_facts(
         rest.append(_("Its ads were removed from the archive."))
     elif remark.words and not (facts.running_ads or is_stop_told):
         rest.append(_("Google’s public archive may not show every ad."))
+    endings = before and second.format(before), str(remark) and f"; {remark}"
     formats = describe_formats(activity, numbers)
     basis = _("The second number is the daily average from {} to {}.")
     return ShownFacts(
         facts,
         count,
-        dated + (before and second.format(before)) + (str(remark) and f"; {remark}"),
+        dated + "".join(endings),
         " ".join(filter(None, rest)),
         chart,
         numbers.is_level and not (remark.is_news or formats),
@@ -129,6 +136,7 @@ def show_facts(
         past_day=facts.day if facts.day < activity.checked_on else None,
         figure=figure,
         formats=formats and _("Its {}.").format(formats),
+        endings=endings,
         none_since=remark.none_since,
         basis=""
         if numbers.is_average or not before

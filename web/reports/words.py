@@ -23,25 +23,29 @@ from ppcfetch.reporting.reports.changes import (
     unconfirmed_keys,
 )
 from ppcfetch.reporting.reports.competitor_report import CompetitorReport
-from ppcfetch.reporting.reports.grounds import grounds_of_row
+from ppcfetch.reporting.reports.grounds import FALL, IDLE
 from ppcfetch.reporting.reports.mention_rows import is_mention
 from ppcfetch.reporting.reports.offers import Offer
 from ppcfetch.reporting.reports.period import Period
 from ppcfetch.reporting.reports.unticked import key_of_ad
 from ppcfetch.tracking.events.kinds import Kind
+from ppcfetch.tracking.news.words.clause import Clause
 from ppcfetch.words import LOCALE, _, isolate, number, plain, plural
 from web.lists.overview import name_period
 from web.rendering.facts import ShownFacts, axis_of_report, show_facts, tell_standout
 from web.reports.chapters import chapters_of
+from web.reports.clauses import (
+    counted_grounds,
+    frame_of,
+    opening_grounds,
+    quoted_grounds,
+    tell_figures,
+    tell_row,
+)
 
 _QUOTED = 50
-_LONG = 190
-"""Characters of a first sentence: about two lines."""
 _NAMED = 3
 """Rivals whose biggest change is among the first sentences."""
-
-_Sentence = tuple[str, Sequence[str]]
-"""Words, with the grounds that they rest on in a stored link."""
 
 
 def words_of(report: CompetitorReport, *, in_form: bool = False) -> Mapping[str, object]:
@@ -72,7 +76,11 @@ def words_of(report: CompetitorReport, *, in_form: bool = False) -> Mapping[str,
             for rival in report.changes
             if rival.domain in facts
         ),
-        "idle": {domain for domain, one in report.facts.items() if one.running_ads == 0},
+        "idle": {
+            domain: shown.idle_ground
+            for domain, shown in facts.items()
+            if shown.facts.running_ads == 0
+        },
         "chapters": chapters_of(report, ticked_ads, in_form=in_form),
         "without_rows": _describe_rivals_without_rows(report, facts),
         "uncounted": _uncounted(report),
@@ -85,6 +93,9 @@ def words_of(report: CompetitorReport, *, in_form: bool = False) -> Mapping[str,
         "short_day": partial(_short_day, period),
         "around": _around,
         "in_a_row": partial(format_list, locale=LOCALE),
+        "frame_of": frame_of,
+        "quoted_grounds": quoted_grounds,
+        "counted_grounds": counted_grounds,
         "grounds_of_rows": _grounds_of_rows,
         "grounds_of_offer": partial(_grounds_of_offer, report),
         "grounds_of_ad": partial(_grounds_of_ad, report),
@@ -94,14 +105,21 @@ def words_of(report: CompetitorReport, *, in_form: bool = False) -> Mapping[str,
 
 
 def _grounds_of_rows(domain: DomainName, rows: Iterable[Change]) -> str:
-    every = (one for row in rows for one in grounds_of_row(domain, row))
+    every = (one for row in rows for one in opening_grounds(domain, row))
     return " ".join(dict.fromkeys((domain.name, *every)))
+
+
+def _grounds_of_example(domain: DomainName, row: Change, words: str) -> str:
+    """An ad or an offer rests on the phrases of a row that it shows. An ending denies neither."""
+    shown = () if row.under else quoted_grounds(row, words)
+    opening = () if row.kind is ChangeKind.ENDED_OFFER else opening_grounds(domain, row)
+    return " ".join(shown or opening or [domain.name])
 
 
 def _grounds_of_offer(report: CompetitorReport, offer: Offer) -> str:
     """An offer in the table goes with the row that tells of it, since its price may be misread."""
     return " ".join(
-        _grounds_of_rows(own.domain, [row])
+        _grounds_of_example(own.domain, row, offer.headline)
         for own in report.choices
         if own.domain == offer.domain
         for top in (*own.listed, *own.further)
@@ -114,7 +132,8 @@ def _grounds_of_ad(report: CompetitorReport, stored: StoredAd) -> str:
     """An ad that illustrates a row goes with that row."""
     key = stored.domain.name, stored.ad.advertiser_id, stored.ad.creative_id
     rows = ((own, row) for own in report.changes for row in own.listed if row.ad_key == key)
-    return " ".join(_grounds_of_rows(own.domain, [row]) for own, row in rows)
+    headline = plain(stored.content.words.headline)
+    return " ".join(_grounds_of_example(own.domain, row, headline) for own, row in rows)
 
 
 def _grounds_of_use(report: CompetitorReport, use: BrandUse) -> list[str]:
@@ -146,8 +165,14 @@ def _show_facts(report: CompetitorReport) -> Mapping[DomainName, ShownFacts]:
     told = {own.domain for own in report.choices if any(map(_is_ending, own.listed))}
     for domain, facts in report.facts.items():
         one = show_facts(facts, today, axis)
+        since = one.none_since
         marks = [mark for mark in one.chart.events if mark.day >= facts.period.first]
-        one = replace(one, chart=replace(one.chart, events=marks))
+        one = replace(
+            one,
+            chart=replace(one.chart, events=marks),
+            fall_ground=f"{FALL}:{domain.name}" if one.direction < 0 else "",
+            idle_ground=f"{IDLE}:{domain.name}/{since}/{facts.day}" if since else "",
+        )
         is_told = domain in told and facts.running_ads == 0
         shown[domain] = replace(one, rest="") if is_told or not report.brief.with_acts else one
     return shown
@@ -159,7 +184,7 @@ def _is_ending(row: Change) -> bool:
 
 def _summary(
     report: CompetitorReport, facts: Mapping[DomainName, ShownFacts]
-) -> Sequence[Sequence[_Sentence]]:
+) -> Sequence[Sequence[Clause]]:
     """Return the lead, the biggest change of each of the first rivals, and what is only counted."""
     edits, began = report.brief.edits, report.brief.period.first
     rows = [(rival.domain, one) for rival in report.changes for one in rival.listed]
@@ -171,7 +196,7 @@ def _summary(
             biggest.setdefault((domain, is_mention(one)), one)
     rivals = list(dict.fromkeys(domain for domain, _is_mention in biggest))
     first = [
-        (edits.wording_of(one) or _tell(one), grounds_of_row(domain, one))
+        tell_row(domain, one, edits.wording_of(one))
         for (domain, _is_mention), one in biggest.items()
         if domain in rivals[:_NAMED]
     ] or _without_changes(report, facts)
@@ -184,7 +209,7 @@ def _summary(
             ground
             for (domain, _is_mention), row in biggest.items()
             if domain in others
-            for ground in grounds_of_row(domain, row)
+            for ground in opening_grounds(domain, row)
         ],
     )
     brand = (
@@ -195,19 +220,17 @@ def _summary(
         ),
         [ground for one in used for ground in _grounds_of_use(report, one)],
     )
-    counted = [one for one, members in ((more, others), (brand, used)) if members]
+    counted = [
+        Clause((words,), grounds)
+        for (words, grounds), members in ((more, others), (brand, used))
+        if members
+    ]
     return [*([one] for one in first), *filter(None, [counted])]
-
-
-def _tell(row: Change) -> str:
-    if row.under and len(row.sentence) > _LONG:  # The rival's chapter has the further clauses.
-        return f"{replace(row.line, rest=row.line.rest.partition(';')[0])}."
-    return row.sentence or f"{row.line}."
 
 
 def _without_changes(
     report: CompetitorReport, facts: Mapping[DomainName, ShownFacts]
-) -> list[_Sentence]:
+) -> list[Clause]:
     """Return the first sentences of a report without a major change.
 
     It is called quiet only if all rivals were checked and read, and no row was left out.
@@ -219,11 +242,11 @@ def _without_changes(
     has_gaps = report.choices or report.more_shops or report.is_unfinished
     if report.brief.is_concise and is_steady and not has_gaps:
         quiet = _("Your rivals held steady: we saw no major change in their ads, prices or offers.")
-        return [(quiet, _rivals_except(report, ())), *figures]
+        return [Clause((quiet,), _rivals_except(report, ())), *figures]
     return figures
 
 
-def _in_figures(report: CompetitorReport, facts: Mapping[DomainName, ShownFacts]) -> _Sentence:
+def _in_figures(report: CompetitorReport, facts: Mapping[DomainName, ShownFacts]) -> Clause:
     """Return the figures of the rival that stands out, or else the client's.
 
     A rival with an unticked row is passed over, since its figures may tell the same story.
@@ -237,17 +260,18 @@ def _in_figures(report: CompetitorReport, facts: Mapping[DomainName, ShownFacts]
     rivals = {domain: shown for domain, shown in facts.items() if domain not in passed_over}
     if report.brief.with_acts and (standout := tell_standout(rivals, report.names)):
         domain, sentence = standout
-        return sentence, [domain.name]
+        told = tell_figures(sentence, facts[domain])
+        return replace(told, grounds=[domain.name, *told.grounds])
     own = facts.get(client)
     if own is None or not own.figure:
-        return _("There are no figures for your site in this period."), ()
+        return Clause((_("There are no figures for your site in this period."),))
     sentence = _("Your site had {}.") if own.dated else _("Your site has {}.")
-    return sentence.format(own.phrase), ()
+    return tell_figures(sentence.format(own.phrase), own)
 
 
 def _describe_rivals_without_rows(
     report: CompetitorReport, facts: Mapping[DomainName, ShownFacts]
-) -> Mapping[DomainName, str]:
+) -> Mapping[DomainName, Clause]:
     """Return a sentence for each rival that has no row. It tells nothing that was unticked."""
     told = {rival.domain for rival in report.changes if rival.listed}
     changed = {rival.domain for rival in report.choices}
@@ -269,7 +293,7 @@ def _describe_rivals_without_rows(
             shown.caveat or domain in changed or report.is_unfinished
         )
         quiet = _("We saw no major change.") if is_quiet and numbers.ads else ""
-        sentences[domain] = f"{words} {quiet}".strip()
+        sentences[domain] = tell_figures(f"{words} {quiet}".strip(), shown)
     return sentences
 
 

@@ -2,7 +2,7 @@
 
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from datetime import date
 from enum import IntEnum, auto
 from itertools import chain, compress, filterfalse
@@ -24,12 +24,13 @@ from ppcfetch.tracking.news.reading.takedowns import read_takedowns
 from ppcfetch.tracking.news.rows.move_rows import fold_wordings, without_doubted_parts
 from ppcfetch.tracking.news.rows.ranking import BIGGEST, group, is_feed, is_minor, rank
 from ppcfetch.tracking.news.rows.reach import reach_of
+from ppcfetch.tracking.news.words.clause import Clause, grounds_of
 from ppcfetch.tracking.news.words.line import Line
 from ppcfetch.tracking.news.words.move_words import describe_move, quote_move, size_of, tell_move
 from ppcfetch.tracking.news.words.sentences import describe_row
 from ppcfetch.tracking.phrases.keys import key_of
 from ppcfetch.verdicts import Verdict
-from ppcfetch.words import LOCALE, _, isolate, number
+from ppcfetch.words import LOCALE, _, isolate, number, plain
 
 _OF_FURTHER_RIVALS = 2
 _FOLDED = 10
@@ -114,6 +115,8 @@ class Change:
     """The stored events that its words tell."""
     is_only_listed: bool = False
     """Whether the row is an act that leads the report of another period."""
+    phrases: Mapping[str, str] = field(default_factory=dict, hash=False)
+    """The new phrases that the row tells of, by their grounds."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -385,6 +388,7 @@ def _of_event(event: Event, period: Period) -> Change:
     )
     if event.kind is Kind.TAKEN_DOWN:
         line = replace(_with_stop_first(line, event, period), is_warning=False)
+        line = line.with_clauses(Clause((), grounds_of(*event.members)), ())
     last = event.latest
     is_current = event.has_current_ad and not (event.move and event.away_since)
     ad = next((one for one in last.shown if is_current and _can_feature(last, one)), None)
@@ -404,5 +408,10 @@ def _of_event(event: Event, period: Period) -> Change:
         topics=_topics(event),
         reach=reach_of(event),
         is_only_listed=event.is_only_listed,
+        phrases={
+            grounds_of(move)[0]: plain(move.phrases[0].text)
+            for move in (event, *event.steps, *event.opened)
+            if move.phrases and not move.away_since
+        },
         event_ids=sorted({one.id for part in (event, *event.opened) for one in part.members}),
     )

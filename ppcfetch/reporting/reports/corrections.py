@@ -12,6 +12,8 @@ from lxml.html import HtmlElement
 
 from ppcfetch.activity.acts import FALLS
 from ppcfetch.news_kinds import Kind, MoveKind
+from ppcfetch.reporting.reports.clause_cuts import cut_clauses, find_quotation_in, has_clauses
+from ppcfetch.reporting.reports.grounds import FALL, IDLE
 from ppcfetch.reporting.reports.page_cuts import cut_claims, find_quoted
 from ppcfetch.reporting.reports.stored_page import StoredPage, drop_fallen, parts_resting_on
 from ppcfetch.reporting.reports.withdrawals import BRAND_USE, MENTION, Losses, ToldClaim
@@ -46,12 +48,18 @@ def correct_page(page: StoredPage, losses: Losses) -> tuple[StoredPage, Sequence
         return page, ()
     body = page.read_body()
     drop_fallen(body, losses.removed)
-    corrections = {
-        Correction(claim.withdrawn_on, words)
+    described = [
+        (claim, Correction(claim.withdrawn_on, words))
         for ground, claim in losses.claims.items()
         if claim.withdrawn_on and (words := _describe(body, ground, claim))
+    ]
+    with_fall = {claim.domain for claim, _correction in described if claim.kind in FALLS}
+    corrections = {
+        correction
+        for claim, correction in described
+        if not (claim.kind in {FALL, IDLE} and claim.domain in with_fall)
     }
-    cut_claims(body, losses.claims)
+    (cut_clauses if has_clauses(body) else cut_claims)(body, losses.claims)
     return page.with_body(body), sorted(corrections)
 
 
@@ -59,9 +67,10 @@ def _describe(body: HtmlElement, ground: str, claim: ToldClaim) -> str:
     """Return the correction of a claim; nothing if the page does not make that claim."""
     parts, about_domain = parts_resting_on(body, ground), parts_resting_on(body, claim.domain)
     who = _name_in(parts if claim.kind == BRAND_USE else about_domain) or _("a rival")
-    if claim.kind in FALLS:
+    if claim.kind in {*FALLS, FALL, IDLE}:
         has_figures = any(part.find_class("tally") for part in about_domain)
-        return _describe_fall(claim, is_told=bool(parts), has_figures=has_figures).format(who)
+        is_told = bool(parts) and claim.kind in FALLS
+        return _describe_fall(claim, is_told=is_told, has_figures=has_figures).format(who)
     if not parts:
         return ""
     if claim.kind == BRAND_USE:
@@ -69,7 +78,8 @@ def _describe(body: HtmlElement, ground: str, claim: ToldClaim) -> str:
     if claim.kind == MENTION:
         words = _("{} had not said “{}”. We had misread the picture of its ad.")
         return words.format(who, isolate(claim.phrase))
-    return _describe_event(claim, parts, who)
+    quotation = (find_quotation_in if has_clauses(body) else find_quoted)(parts, claim.phrase)
+    return _describe_event(claim, parts, who, quotation)
 
 
 def _describe_fall(claim: ToldClaim, *, is_told: bool, has_figures: bool) -> str:
@@ -80,14 +90,18 @@ def _describe_fall(claim: ToldClaim, *, is_told: bool, has_figures: bool) -> str
     denial = (
         _("{} had not stopped.") if claim.kind == Kind.ADS_STOPPED else _("{} had not cut back.")
     )
+    if claim.is_cutback:
+        denial = _("{} had not stopped, but cut back.")
     if has_figures:
         return denial + _(" Google listed more of its ads later, so its figures here are too low.")
     return denial + _(" Google listed more of its ads later.")
 
 
-def _describe_event(claim: ToldClaim, parts: Sequence[HtmlElement], who: str) -> str:
+def _describe_event(
+    claim: ToldClaim, parts: Sequence[HtmlElement], who: str, quotation: str
+) -> str:
     """Return the correction of a move or an act. An offer without a row is only called an offer."""
-    quotation, noun = find_quoted(parts, claim.phrase), _NOUNS.get(claim.kind, _("change"))
+    noun = _NOUNS.get(claim.kind, _("change"))
     is_only_in_table = all(part.xpath("ancestor::table") for part in parts)
     if is_only_in_table and claim.kind in ENDINGS:
         return ""

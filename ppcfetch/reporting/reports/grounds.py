@@ -6,6 +6,9 @@ A ground is stored as text:
 - `event:12` holds until that event is withdrawn, or claims less than the author read.
 - `use:AR01…` holds while that advertiser or domain counts as having used the client's brand.
 - `mention:oak.example/mention7` holds while an ad of that rival has those words.
+- `fall:oak.example` holds until a stop or cutback of that domain proves to be no fall at all.
+- `idle:oak.example/2026-09-22/2026-10-01` says that on the second day, no ad had been shown since
+  the first. It holds until an ad that was running on the second day is listed late.
 
 `withdrawals` finds out why a ground has fallen, and so whether a link loses anything by that.
 """
@@ -21,6 +24,9 @@ from ppcfetch.reporting.reports.changes import Change
 from ppcfetch.reporting.reports.mention_rows import is_mention, read_mention_rows
 from ppcfetch.reporting.reports.report import Brief, read_named
 from ppcfetch.tracking.phrases.moves import SETTLED, Move, MoveKind
+
+FALL, IDLE = "fall", "idle"
+"""The kinds of the grounds of figures."""
 
 _NEW_WORDS = frozenset({MoveKind.NEW_OFFER, MoveKind.NEW_AMOUNT, MoveKind.NEW_PHRASE})
 
@@ -59,7 +65,8 @@ def read_fallen(
         for event in events
         if not event_holds(event, told_moves.get(str(event.id)))
     }
-    return withdrawn | {one for one in grounds if not (one in holding or one.startswith("event:"))}
+    ours = ("event:", f"{FALL}:", f"{IDLE}:")  # No person can remove these.
+    return withdrawn | {ground for ground in grounds if not ground.startswith(ours)} - holding
 
 
 def keys_of_kind(kind: str, grounds: Collection[str]) -> list[str]:

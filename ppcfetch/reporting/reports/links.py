@@ -86,7 +86,11 @@ _OWN = text("SELECT * FROM reports WHERE user_id = :user AND list_id = :list ORD
 # Spares the form from opening every link. A report is read a moment before its link is created.
 _PERHAPS_CORRECTED = text("""
 SELECT reports.* FROM reports JOIN report_pages ON report_id = id
-WHERE user_id = :user AND list_id = :list AND EXISTS (
+WHERE user_id = :user AND list_id = :list AND (EXISTS (
+    SELECT FROM regexp_matches(markup, 'idle:([^/]+)/([0-9-]+)', 'g') AS idle
+    JOIN domain_activity ON domain = idle[1]
+    WHERE last_shown_on IS DISTINCT FROM CAST(idle[2] AS date)
+) OR EXISTS (
     SELECT FROM revised_claims revised
     LEFT JOIN events ON events.id = CAST(substring(claim FROM ':([0-9]+)$') AS bigint)
     WHERE revised.domain = ANY(rivals || client) AND revised_at > created_at - interval '1 hour'
@@ -96,7 +100,7 @@ WHERE user_id = :user AND list_id = :list AND EXISTS (
             WHEN known_at > created_at THEN false
             ELSE strpos(markup, coalesce('event:' || events.id, claim)) > 0
         END
-)
+))
 """)
 
 _FIND = text(f"""

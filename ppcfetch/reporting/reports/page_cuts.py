@@ -1,4 +1,6 @@
-"""Cut withdrawn claims out of a stored page, and leave the true claims beside those.
+"""Cut withdrawn claims out of a page that 0.9.0 or 0.10.0 has stored, by reading its English.
+
+These patterns fit the sentences of those releases, and must not change. Later pages: `clause_cuts`.
 
 A row rests on all its events: a launch also on its offers, and a price cut on each of its wordings.
 The row goes only with the claim that opens it. Otherwise it loses the clause or the folded line
@@ -14,13 +16,13 @@ from lxml.html import HtmlElement
 
 from ppcfetch.activity.acts import FALLS
 from ppcfetch.news_kinds import Kind
-from ppcfetch.reporting.reports.stored_page import parts_resting_on
+from ppcfetch.reporting.reports.repeats import ADS_AND_OFFERS, cut_repeated_phrase, says
+from ppcfetch.reporting.reports.stored_page import grounds_of_part, parts_resting_on
 from ppcfetch.reporting.reports.withdrawals import ToldClaim
 from ppcfetch.tracking.phrases.moves import ENDINGS
 from ppcfetch.words import _, number
 
 _ROWS = ".//*[@class='changes']//li[@data-rests-on]"
-_ADS_AND_OFFERS = "(.//ul[@class='ads' or @class='newest'] | .//td/ul)/li[@data-rests-on]"
 _LASTING_STOP = ".//*[@class='standing'] | .//*[@class='tally']/span[contains(., $words)]"
 _FIGURES_IN_A_SENTENCE = """
 (self::span[parent::*[@class='lead']][not(contains(@data-rests-on, ':'))] | p[@class='standing'])
@@ -43,7 +45,7 @@ class _Cut(NamedTuple):
     """The end of the row's sentence, if a step that is told there was withdrawn."""
 
     def is_in(self, words: str) -> bool:
-        return any(_says(words, phrase) for phrase in self.phrases)
+        return any(says(words, phrase) for phrase in self.phrases)
 
 
 def cut_claims(body: HtmlElement, claims: Mapping[str, ToldClaim]) -> None:
@@ -51,15 +53,15 @@ def cut_claims(body: HtmlElement, claims: Mapping[str, ToldClaim]) -> None:
     withdrawn = {ground: claim for ground, claim in claims.items() if claim.withdrawn_on}
     standing, fallen = {}, []
     for row in body.xpath(_ROWS):
-        grounds = _grounds_of(row)
+        grounds = grounds_of_part(row)
         own = [claims[ground] for ground in grounds & claims.keys()]
         if _is_standing(row, own):
             standing[grounds] = _plan_cut(row, [claim for claim in own if claim.withdrawn_on])
         else:
             fallen.append(grounds)
-    shown = set(body.xpath(_ADS_AND_OFFERS))
+    shown = set(body.xpath(ADS_AND_OFFERS))
     for part in body.findall(".//*[@data-rests-on]"):
-        grounds = _grounds_of(part)
+        grounds = grounds_of_part(part)
         lost = [withdrawn[ground] for ground in sorted(grounds & withdrawn.keys())]
         in_standing_rows = {ground for row in standing if row <= grounds for ground in row}
         if not lost or (part in shown and all(claim.kind in ENDINGS for claim in lost)):
@@ -77,17 +79,7 @@ def cut_claims(body: HtmlElement, claims: Mapping[str, ToldClaim]) -> None:
 def find_quoted(parts: Iterable[HtmlElement], phrase: str) -> str:
     """Return the shortest quotation in some parts of a page that has a phrase, with its marks."""
     quotations = (found for part in parts for found in _QUOTATION.findall(part.text_content()))
-    return str(min((found for found in quotations if _says(found, phrase)), key=len, default=""))
-
-
-def _grounds_of(part: HtmlElement) -> frozenset[str]:
-    return frozenset(part.get("data-rests-on").split())
-
-
-def _says(words: str, phrase: str) -> bool:
-    """Return whether some words have a phrase. "From £5" is not in "From £50" or "From £5.99"."""
-    pattern = rf"(?<![\da-z]){re.escape(phrase.removesuffix('…').strip())}(?![a-z]|[.,]?\d)"
-    return bool(phrase and re.search(pattern, " ".join(words.split()), re.IGNORECASE))
+    return str(min((found for found in quotations if says(found, phrase)), key=len, default=""))
 
 
 def _subject_of(row: HtmlElement) -> tuple[str, str]:
@@ -101,7 +93,7 @@ def _is_standing(row: HtmlElement, claims: Sequence[ToldClaim]) -> bool:
     if not any(claim.withdrawn_on for claim in claims):
         return True
     if subject := _subject_of(row)[0]:
-        quoted = [claim for claim in claims if _says(subject, claim.phrase)]
+        quoted = [claim for claim in claims if says(subject, claim.phrase)]
         opening = [claim for claim in quoted if claim.kind not in ENDINGS] or quoted
         return bool(opening) and not any(claim.withdrawn_on for claim in opening)
     if acts := [claim for claim in claims if not claim.phrase]:
@@ -113,9 +105,9 @@ def _plan_cut(row: HtmlElement, lost: Sequence[ToldClaim]) -> _Cut:
     """Return what a standing row loses. A move that no clause or line quotes is a later step."""
     subject, rest = _subject_of(row)
     rest = rest.partition(_PAID_FOR)[0]
-    phrases = [claim.phrase for claim in lost if not _says(subject, claim.phrase)]
+    phrases = [claim.phrase for claim in lost if not says(subject, claim.phrase)]
     others = " ".join((rest.partition(";")[2], *row.xpath("details//text()")))
-    has_step = any(claim.kind in ENDINGS or not _says(others, claim.phrase) for claim in lost)
+    has_step = any(claim.kind in ENDINGS or not says(others, claim.phrase) for claim in lost)
     return _Cut(phrases, _FIRST_STEP.sub("", rest, count=1) if has_step else "")
 
 
@@ -151,13 +143,8 @@ def _cut_repeats(part: HtmlElement, claim: ToldClaim, claims: Mapping[str, ToldC
     """Remove what repeats a withdrawn claim in a part about its domain, without resting on it."""
     if claim.kind in FALLS:
         _cut_fall(part, is_stop=claim.kind == Kind.ADS_STOPPED)
-    elif claim.kind not in ENDINGS and not claim.is_backdated:
-        for entry in part.xpath(_ADS_AND_OFFERS):
-            words = " ".join(entry.xpath(".//text() | .//@alt"))
-            own = [claims[ground] for ground in _grounds_of(entry) & claims.keys()]
-            shows_other_claim = any(other.phrase for other in own) and claim not in own
-            if _says(words, claim.phrase) and not shows_other_claim:
-                entry.drop_tree()
+    else:
+        cut_repeated_phrase(part, claim, claims)
 
 
 def _cut_fall(part: HtmlElement, *, is_stop: bool) -> None:

@@ -7,8 +7,11 @@ none of those. This format is stored data, so it may only be added to:
   markup has `{7}` in place of text 7. A quotation with a bold part, or a typed text of several
   lines, is one text, so that no name is split, and `{7:4:9:20}` stands for its characters 4 to 9
   while it has 20.
-- An element with `data-rests-on` goes once a person has removed one of those `grounds`. For a claim
-  that we withdraw, `page_cuts` may remove less.
+- An element with `data-rests-on` goes once a person has removed one of those `grounds`, or we have
+  withdrawn one. With `data-shared` it stays until we have withdrawn all its events.
+- An element of the class `quotation` has the words that a correction repeats. The first item that
+  is left of a `series` loses its `joint`.
+- A page without `data-clauses` has grounds only for whole rows, which `page_cuts` shortens.
 - An element with `data-group` goes with the last `data-rests-on` inside it.
 - An `img` has `data-picture` with the hash of an ad's picture, or `data-logo`.
 - An address that begins with a slash lacks the path under which the site runs.
@@ -27,7 +30,7 @@ _SLOT = re.compile(r"\{(\d+)(?::(\d+):(\d+):(\d+))?\}")
 _GROUNDS = re.compile(r' data-rests-on="([^"]*)"')
 _PICTURES = re.compile(r' data-picture="(\w+)"')
 _PICTURE_ADDRESS = re.compile(r"/pictures/([0-9a-f]{64})\.webp")
-_HAS_WORDS = re.compile(r"alt|title|aria-label|data-(?!rests-on$|group$).*")
+_HAS_WORDS = re.compile(r"alt|title|aria-label|data-(?!rests-on$|group$|shared$|clauses$).*")
 """Attributes."""
 _SPACE = " \n"
 
@@ -106,7 +109,12 @@ def drop_fallen(body: HtmlElement, fallen: Collection[str]) -> None:
 def parts_resting_on(body: HtmlElement, ground: str) -> list[HtmlElement]:
     """Return the elements that name a ground."""
     parts = body.iterfind(".//*[@data-rests-on]")
-    return [part for part in parts if ground in part.get("data-rests-on").split()]
+    return [part for part in parts if ground in grounds_of_part(part)]
+
+
+def grounds_of_part(part: HtmlElement) -> frozenset[str]:
+    """Return the grounds that an element names."""
+    return frozenset(part.get("data-rests-on").split())
 
 
 def _fill_slots(markup: str, texts: Sequence[str]) -> str:

@@ -7,17 +7,19 @@
 `revised_claims` has the days. Nothing prunes that table, events or mentions, so a correction lasts.
 """
 
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from datetime import date
+from datetime import date, timedelta
 from typing import Any
 
 from sqlalchemy import Connection, Row, text
 
-from ppcfetch.days import RECENT, archive_day, archive_day_sql
+from ppcfetch.activity.thresholds import MONTH, SETTLED, SHORTEST_STOP
+from ppcfetch.archive.ad_codes import FORMATS
+from ppcfetch.days import LAG, RECENT, archive_day, archive_day_sql, start_of
 from ppcfetch.news_kinds import Kind
 from ppcfetch.reporting.reports.brand_use import read_brand_uses
-from ppcfetch.reporting.reports.grounds import event_holds, keys_of_kind, read_fallen
+from ppcfetch.reporting.reports.grounds import FALL, IDLE, event_holds, keys_of_kind, read_fallen
 from ppcfetch.reporting.reports.mention_rows import find_quotation
 from ppcfetch.reporting.reports.report import Brief
 from ppcfetch.reporting.reports.stored_page import StoredPage
@@ -67,10 +69,32 @@ END
 """)
 
 _UNDONE_FALLS = text(f"""
-SELECT claim, domain, kind, revised_at FROM events JOIN revised_claims USING (domain)
+SELECT claim, domain, kind, day, revised_at, kind = '{Kind.ADS_STOPPED}' AND EXISTS (
+    SELECT FROM events cutback
+    WHERE domain = events.domain AND kind = '{Kind.ADS_CUT_BACK}' AND NOT is_withdrawn
+        AND day BETWEEN events.day - {MONTH} AND events.day + {SETTLED}
+) AS is_cutback
+FROM events JOIN revised_claims USING (domain)
 WHERE domain = ANY(CAST(:domains AS text[])) AND claim = 'event:' || id AND is_withdrawn
     AND kind IN ('{Kind.ADS_STOPPED}', '{Kind.ADS_CUT_BACK}')
     AND day < :last AND revised_at > :created
+ORDER BY revised_at DESC
+""")
+
+# When an ad was first listed that ran on a day without any. One that only moved a stop is none.
+_LISTED_LATE = text(f"""
+SELECT min(coalesce(kept.finished_at, pruned.finished_at)) FROM ads
+LEFT JOIN fetches kept ON kept.id = first_fetch_id
+LEFT JOIN fetch_times pruned ON pruned.fetch_id = first_fetch_id
+WHERE ads.format = ANY(CAST(:formats AS smallint[])) AND ads.domain = :domain
+    AND last_shown >= :shown_from AND first_shown < :begun_before
+    AND coalesce(kept.finished_at, pruned.finished_at) > :created
+    AND NOT EXISTS (
+        SELECT FROM events
+        WHERE domain = :domain AND kind = '{Kind.ADS_STOPPED}' AND NOT is_withdrawn
+            AND day >= :since AND fetch_id < ads.first_fetch_id
+            AND {archive_day_sql("ads.first_shown")} <= day + {SHORTEST_STOP}
+    )
 """)
 
 _MISREAD_USES = text("""
@@ -90,6 +114,8 @@ class ToldClaim:
     withdrawn_on: date | None = None
     is_backdated: bool = False
     """Whether the words are true, and only began before the period."""
+    is_cutback: bool = False
+    """Whether a withdrawn stop has proved to be a cutback."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -115,7 +141,8 @@ def read_losses(
     values = {"ids": ids, "first": brief.period.first, "created": brief.listed_by}
     for event in connection.execute(_EVENTS, values):
         told_kind = told_moves.get(str(event.id))
-        claims[f"event:{event.id}"] = _as_told(event, told_kind, is_withdrawn=event.id in withdrawn)
+        told = _as_told(event, told_kind, is_withdrawn=event.id in withdrawn)
+        claims.setdefault(f"event:{event.id}", told)
     claims.update(_read_misread_uses(connection, brief, grounds))
     for key in keys_of_kind(MENTION, fallen):
         rival, said = key.partition("/")[0], find_quotation(key, page.texts)
@@ -154,8 +181,41 @@ def _read_undone_falls(
 ) -> Iterator[tuple[str, ToldClaim]]:
     """Yield the withdrawn stops and cutbacks that a page's figures show, with or without a row."""
     values = {"domains": list(grounds), "last": brief.period.last, "created": brief.listed_by}
-    for row in connection.execute(_UNDONE_FALLS, values):
-        yield row.claim, ToldClaim(row.domain, row.kind, withdrawn_on=archive_day(row.revised_at))
+    falls = connection.execute(_UNDONE_FALLS, values).all()
+    for row in falls:
+        day = archive_day(row.revised_at)
+        yield (
+            row.claim,
+            ToldClaim(row.domain, row.kind, withdrawn_on=day, is_cutback=row.is_cutback),
+        )
+        if not row.is_cutback and (arrow := f"{FALL}:{row.domain}") in grounds:
+            yield arrow, ToldClaim(row.domain, FALL, withdrawn_on=day)
+    for key in keys_of_kind(IDLE, grounds):
+        if claim := _read_false_idleness(connection, brief, key, falls):
+            yield f"{IDLE}:{key}", claim
+
+
+def _read_false_idleness(
+    connection: Connection, brief: Brief, key: str, undone_falls: Sequence[Row[Any]]
+) -> ToldClaim | None:
+    """Return a page's "none since" if ads that were listed late have proved it false."""
+    domain, *days = key.split("/")
+    since, counted_on = map(date.fromisoformat, days)
+    values = {
+        "domain": domain,
+        "formats": sorted(FORMATS),
+        "since": since,
+        "shown_from": start_of(max(since + timedelta(days=1), counted_on - LAG)),
+        "begun_before": start_of(counted_on),
+        "created": brief.listed_by,
+    }
+    stops = (
+        fall.revised_at
+        for fall in undone_falls
+        if (fall.domain, fall.kind) == (domain, Kind.ADS_STOPPED) and fall.day >= since - RECENT
+    )
+    found_at = next(stops, None) or connection.scalar(_LISTED_LATE, values)
+    return ToldClaim(domain, IDLE, withdrawn_on=archive_day(found_at)) if found_at else None
 
 
 def _read_misread_uses(

@@ -35,7 +35,7 @@ def figures(rival):
         ([(8, days(-200)), (25, days(-2))], "about 8 before; 25 began on {-2}"),
         ([(22, days(-200, -2)), (22, days(-2))], "about 22 before; 22 replaced on {-2}"),
         ([(22, days(-200, -1)), (22, days(-1))], "about 22 before; 22 began on {-1}"),
-        ([(8, days(-200)), (12, days(-200, -4))], "about 20 before; provisional"),
+        ([(8, days(-200)), (12, days(-200, -4))], "about 20 before"),
         ([(8, days(-200)), (12, days(-200, -30) + days(-1))], "about 20 before"),
         ([(20, days(-200, -4))], "about 20 before; none since {-4} (provisional)"),
         ([(20, days(-200, -14))], "about 20 before; none since {-14}"),

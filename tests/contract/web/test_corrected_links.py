@@ -37,6 +37,17 @@ _PARTNER = """
 INSERT INTO verdicts (domain, advertiser_id, verdict, set_by)
 VALUES (:domain, :payer, 'partner', :user)
 """
+_PHRASES = """
+SELECT events.id, text FROM events
+JOIN phrases ON phrases.id = CAST(move ->> 'phrase_id' AS integer)
+WHERE is_offer AND day > CAST(now() AS date) - 30
+"""
+_TRANSLATE = """
+UPDATE report_pages SET texts = ARRAY(
+    SELECT regexp_replace(regexp_replace(said, '^(; the .*|and)$', '、'), '^“(.*)”$', '「\\1」')
+    FROM unnest(texts) AS said
+)
+"""
 SALE, BEDS = "40% Off Sofas", "Beds From £199"
 LAUNCH = (("Oak Furniture", 12, 400, 0), (SALE, 12, 10, 0), (BEDS, 6, 10, 0))
 
@@ -105,10 +116,77 @@ def test_sentences_that_tell_a_withdrawn_fall_in_figures_go(site, lasting):
     told = texts(site.visitor(), link, ".lead, .standing")
     assert ["down from" in words for words in told] == [True, True]
 
-    site.run("UPDATE events SET is_withdrawn = true WHERE act IS NOT NULL")
+    site.run("UPDATE events SET is_withdrawn = true, day = day + 60 WHERE act IS NOT NULL")
 
     assert not re.search("none since|down from", " ".join(read(site, link)))
     assert ["too low" in words for words in corrections(site, link)] == [True]
+
+
+def list_late(site, ended, count, *days):
+    """Check the rival again, with its 20 ended ads and with further ones."""
+    late = batch(LAUNCHER, range(500, 500 + count), *days)
+    fetched(site.engine, *late, *batch(LAUNCHER, range(20), 400, ended), domain=LAUNCHER)
+    judge_now(site.engine)
+
+
+@pytest.mark.parametrize(("ended", "last"), [(25, 23), (15, 2)], ids=["moved", "undecided"])
+def test_a_link_keeps_a_stop_that_has_only_moved(site, ended, last):
+    link = link_of(store_rival(site, ("Sofas", 20, 400, ended)))
+    sent = site.visitor().get(link).text
+    assert re.search("(?s)stopped advertising.*none since", sent)
+
+    list_late(site, ended, 1, ended - 1, last)
+
+    assert site.visitor().get(link).text == sent
+
+
+def test_the_correction_of_a_stop_names_its_cutback_and_keeps_the_arrow(site):
+    link = link_of(store_rival(site, ("Sofas", 20, 400, 25)))
+
+    list_late(site, 25, 1, 24)
+
+    [correction] = corrections(site, link)
+    assert correction.startswith("oak had not stopped, but cut back. ")
+    assert texts(site.visitor(), link, ".tally") == ["0 running ads, down from about 20"]
+
+
+@pytest.mark.parametrize(("began", "is_false"), [(9, True), (0, False)], ids=["late", "return"])
+def test_none_since_is_corrected_although_no_stop_was_told(site, began, is_false):
+    ada = store_rival(site, ("Sofas", 20, 400, 9))
+    link = link_of(ada)
+
+    list_late(site, 9, 20, began)
+
+    too_low = "Google listed more ads of oak later, so its figures here are too low."
+    assert corrections(site, link) == corrections_in(ada.get(FORM).text) == [too_low] * is_false
+    assert ("none since" in " ".join(read(site, link))) is not is_false
+
+
+@pytest.mark.parametrize("is_translated", [False, pytest.param(True, marks=pytest.mark.proof)])
+def test_each_claim_is_withdrawn_alone_whatever_the_words(site, is_translated):
+    things = ("55” TVs", "Beds; Cots", "“Big” Rugs", "Lamps and “Shades")
+    cuts = [
+        (f"{words} From £{price}", 3, *days)
+        for words in things
+        for price, *days in ((80, 400, 26), (60, 25, 0))
+    ]
+    offers = ("40% Off 32” Screens", "Desks; Chairs From £199")
+    link = link_of(store_rival(site, *cuts, *((words, 9, 10, 0) for words in offers)))
+    if is_translated:
+        site.run(_TRANSLATE)
+    client, claims = site.visitor(), site.run(_PHRASES)
+    sent = " ".join(texts(client, link, ".lead, .changes"))
+    assert len(claims) == len(things) + len(offers)
+
+    for key, false in claims:
+        site.run("UPDATE events SET is_withdrawn = id = :id", id=key)
+
+        now = " ".join(texts(client, link, ".lead, .changes"))
+        assert false not in " ".join(read(site, link))
+        for true in {"18 text ads", "£80", *(phrase for _key, phrase in claims)} - {false}:
+            assert now.count(true) == sent.count(true) > 0, (false, true)
+        assert not re.search("(in|:) *(,|;|and )", now)
+        assert [false in words for words in corrections(site, link)] == [True]
 
 
 def test_a_move_keeps_its_payer_when_its_end_is_withdrawn(site):

@@ -1,19 +1,28 @@
 """What a report, a list, *Latest* and an e-mail open with, and what is only listed."""
 
+import re
+
 import pytest
 
+from ppcfetch.activity.change_words import LATE_ADS_NOTE
+from ppcfetch.archive.ad import AdFormat
+from ppcfetch.days import archive_today
 from ppcfetch.reporting.messages.finding import prepare_and_hold
 from ppcfetch.reporting.messages.held_events import store_held_events
 from ppcfetch.reporting.messages.subscriptions import Subscriptions
+from ppcfetch.reporting.messages.writing import write_html, write_text
+from ppcfetch.tracking.events.activity import count_queued
 from ppcfetch.tracking.events.past import fill_past
 from tests.contract.activity.recount import DAY
 from tests.contract.activity.rival import days
 from tests.contract.content.content_rig import Bell
+from tests.contract.pages_rig import fetched
 from tests.contract.tracking.events.events_rig import SHOES
 from tests.contract.web import test_acts
-from tests.contract.web.test_acts import AGENCY
-from tests.contract.web.test_every_kind import OAK
+from tests.contract.web.test_acts import AGENCY, next_notice
+from tests.contract.web.test_every_kind import CLIENT, OAK, PLACES
 from tests.contract.web.test_offers import texts
+from tests.contract.web.test_running_ads import batch
 from tests.support.domain_page import latest_news
 from tests.support.site import ADA
 
@@ -128,6 +137,78 @@ def test_a_return_and_its_launch_head_one_mail(site, rival):
 
     assert ("came back with 15 ads" in early, later) == (True, "")
     assert site.run("SELECT ads FROM events WHERE kind = 'ads_launched' AND is_news") == [(25,)]
+
+
+def openings(site, ada, rival):
+    """Return what the weekly e-mail, the list, the report and *Latest* say of a rival."""
+    site.run("UPDATE subscriptions SET even_if_nothing = true")
+    subjects_after_checks(site, rival, 0)
+    site.run("UPDATE subscriptions SET told_until = now() - interval '7 days'")
+    subject = next_notice(site).subject
+    report = texts(ada, "/lists/5/report", ".report .lead, .standing")
+    said = [subject, *texts(ada, "/lists/5", "#summary"), *report, *texts(ada, PAGE, "#latest")]
+    assert not re.search("(?i)no major|nothing|steady", " ".join(said))
+    return said
+
+
+def test_a_fall_without_an_event_is_given_in_numbers_and_as_a_lower_bound(site, ada, rival):
+    rival.runs(3, days(-500), by=OAK)
+    rival.runs(15, days(-500, -6), by=OAK)
+
+    for words in openings(site, ada, rival):
+        assert "at least 3 running ads (about 18 before)" in words
+
+    notice = next_notice(site)
+    pages = [texts(ada, path, "main")[0] for path in (PAGE, "/lists/5", "/lists/5/report")]
+    for page in (*pages, write_text(notice, PLACES), write_html(notice, PLACES)):
+        assert "at least 3" in page
+        assert " ".join(page.split()).count(LATE_ADS_NOTE) == 1
+
+
+def test_a_change_of_formats_is_given_in_numbers(site, ada, rival):
+    rival.runs(1, days(-500), AdFormat.VIDEO, by=OAK)
+    rival.runs(20, days(-500, -11), by=OAK)
+    rival.runs(20, days(-10), AdFormat.VIDEO, by=OAK)
+
+    for words in openings(site, ada, rival):
+        assert "text ads went from 20 to 0 and video ads went from 1 to 21" in words
+
+
+def test_an_update_elsewhere_does_not_call_a_fallen_domain_quiet(site, ada, rival):
+    fetched(site.engine, *batch(CLIENT, range(9), 400, 6), domain=CLIENT)
+    rival.runs(3, days(-500), by=OAK)
+    rival.checked(-7)
+    site.run("UPDATE subscriptions SET told_position = last_position()")
+    site.run("DELETE FROM preview_backlog")
+    rival.runs(9, days(-5), by=OAK)
+    rival.checked(0)
+
+    assert "Nothing new" not in str(next_notice(site).notes)
+    site.run("DELETE FROM domain_activity WHERE domain = :client", client=CLIENT)
+    assert "Nothing new" in str(next_notice(site).notes)
+
+
+@pytest.mark.parametrize(("small", "big"), [((2, 7), (100, 200)), ((3, 13), (60, 102))])
+def test_a_big_rivals_launch_leads_a_small_rivals_larger_share(site, ada, small, big):
+    site.run("INSERT INTO list_domains (list_id, domain, is_rival) VALUES (5, 'oak.example', true)")
+    for domain, (before, after) in ((SHOES, small), ("oak.example", big)):
+        ads = batch(domain, range(before), 400) + batch(domain, range(before, after), 9)
+        fetched(site.engine, *ads, domain=domain)
+    count_queued(site.engine, DAY)
+
+    first, second = texts(ada, "/lists/5/report", ".report :is(.lead, .highlights li)")
+
+    assert (f"{big[1]} " in first, f"{small[1]} " in second) == (True, True)
+
+
+def test_a_period_that_has_only_just_ended_does_not_say_now(site, ada, rival):
+    rival.runs(3, days(-500), by=OAK)
+    rival.runs(9, days(-9), by=OAK)
+    rival.checked(0)
+
+    for page in ("/lists/5", "/lists/5/report"):
+        address = f"{page}?from={rival.day(-20)}&to={archive_today() - DAY}"
+        assert "went from 3 to 12" in texts(ada, address, ".lead")[0]
 
 
 def test_ordinary_new_ads_lead_nothing(site, ada, rival):

@@ -102,7 +102,7 @@ def test_a_fall_after_a_short_gap_has_the_right_sign():
     slide = [(2, ago(31), ago(27 - day)) for day in range(13)]
     shop = activity_of((2, OLD, STILL), (60, OLD, ago(36)), (7, ago(31), STILL), *slide)
 
-    assert line(shop) == "▼ 9 running ads, down from about 58"
+    assert line(shop) == "▼ At least 9 running ads, down from about 58"
 
 
 @pytest.mark.parametrize(
@@ -111,7 +111,7 @@ def test_a_fall_after_a_short_gap_has_the_right_sign():
         (20, 26, "26 running ads (about 20 before)"),
         (20, 27, "▲ 27 running ads, up from about 20"),
         (20, 16, "16 running ads (about 20 before)"),
-        (20, 15, "▼ 15 running ads, down from about 20"),
+        (20, 15, "▼ At least 15 running ads, down from about 20"),
         (2, 4, "4 running ads (about 2 before)"),
         (0, 3, "▲ 3 running ads, up from none"),
         (0, 1, "1 running ad (none before)"),
@@ -126,8 +126,8 @@ def test_an_arrow_needs_three_ads_and_a_quarter(before, after, words):
     [
         (4, "At least 8 running ads (about 20 before)"),
         (13, "At least 8 running ads (about 20 before)"),
-        (14, "8 running ads (about 20 before)"),
-        (15, "▼ 8 running ads, down from about 20"),
+        (14, "At least 8 running ads (about 20 before)"),
+        (15, "▼ At least 8 running ads, down from about 20"),
     ],
 )
 def test_a_fall_gets_its_arrow_once_it_has_settled(last_shown, words):

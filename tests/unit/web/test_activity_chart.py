@@ -32,15 +32,17 @@ def shown(recent, running, *, checked=TODAY, axis=AXIS):
     [
         ([], 20, "20 running ads (about 20 before)"),
         ([8] * 10, 8, "At least 8 running ads (about 20 before)"),
-        ([8] * 14, 8, "8 running ads, down from about 20"),
+        ([8] * 14, 8, "At least 8 running ads, down from about 20"),
         ([16] * 10, 16, "16 running ads (about 20 before)"),
     ],
 )
-def test_a_young_fall_is_provisional_in_words_and_chart_alike(recent, running, words):
+def test_a_low_count_is_a_lower_bound_and_its_chart_is_provisional_while_it_is_young(
+    recent, running, words
+):
     facts = shown(recent, running)
 
     assert facts.count + facts.change == words
-    assert facts.chart.is_provisional == ("provisional" in words)
+    assert facts.chart.is_provisional == (recent == [8] * 10)
     assert facts.chart.totals[-1] == running
 
 

@@ -20,6 +20,7 @@ from ppcfetch.archive.ad import AdFormat
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.news_kinds import Kind, MoveKind
 from ppcfetch.tracking.news.event import Event
+from ppcfetch.tracking.news.words.clause import Clause, claim, grounds_of, put_into, quote_claim
 from ppcfetch.tracking.news.words.line import Line, fill_in
 from ppcfetch.words import LOCALE, _, day_in_words, days_in_words, isolate, number, plain, plural
 
@@ -34,8 +35,7 @@ def describe_act(event: Event, act: Act, today: date, page: str = "") -> Line:
     who = event.brand or event.title
     line = fill_in(sentence, what, who=who, domain=site, payer=event.advertiser)
     return replace(
-        line,
-        rest=line.rest + rest + _what_is_new(event),
+        line.with_clauses(Clause((), grounds_of(*event.members)), (), rest, _what_is_new(event)),
         label=event.row.label,
         path=_path_of_ads(event, act, page),
         is_sentence=True,
@@ -53,16 +53,15 @@ def biggest_under(event: Event) -> Event | None:
     return first
 
 
-def _what_is_new(event: Event) -> str:
+def _what_is_new(event: Event) -> Clause:
     if (biggest := biggest_under(event)) is None:
-        return ""
+        return Clause()
     is_known = biggest.move is not None and biggest.move.kind is MoveKind.OFFER_SPREAD
-    words = (_("; more ads now say “{}”") if is_known else _("; the new ads include “{}”")).format(
-        isolate(biggest.phrase)
-    )
-    if last := biggest.latest.away_since:
-        words += _(", last seen on {}").format(day_in_words(last, event.day))
-    return words
+    words = _("; more ads now say {}") if is_known else _("; the new ads include {}")
+    last = biggest.latest.away_since
+    end = _(", last seen on {}").format(day_in_words(last, event.day)) if last else ""
+    quoted = put_into(words, quote_claim(biggest, biggest.phrase))
+    return claim(biggest, *quoted.parts, claim(biggest.latest, end))
 
 
 def act_data(event: Event, act: Act) -> dict[str, Any]:
@@ -197,7 +196,8 @@ def _growth(event: Event, act: Act, today: date) -> str:
     """Return the counts before and after a launch, unless as many other ads ended meanwhile."""
     if act.after <= act.before:
         return ""
-    if event.is_owners and event.running_ads == act.after and (today - event.day).days <= LATE:
+    is_current = not event.is_past and (today - event.day).days <= LATE
+    if event.is_owners and event.running_ads == act.after and is_current:
         before = number(act.before) if act.before else _("none")
         return _(", and now runs {} instead of {}").format(count_ads(act.after), before)
     went = (

@@ -1,9 +1,10 @@
 """An event in words, in parts that pages, notifications and feeds put together."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from ppcfetch.catalogue.views import StoredAd
+from ppcfetch.tracking.news.words.clause import Clause
 from ppcfetch.words import _, isolate
 
 DOUBT_MARK = "\N{DAGGER}"
@@ -42,6 +43,16 @@ class Line:
     folded: Sequence[str] = ()
     """The first of those in words."""
     more_folded: int = 0
+    clause: Clause | None = None
+    """The sentence of a move or an act, with the events that each part rests on."""
+    folded_clauses: Sequence[Clause] = ()
+    """The same for `folded`."""
+
+    def with_clauses(self, frame: Clause, subject: Sequence[str], *rest: str | Clause) -> "Line":
+        """Return the line with further words. `frame` and `subject` give it its grounds."""
+        what = Clause((self.subject,), subject, role="subject")
+        parts = (self.event and f"{self.event} ", what, self.rest, *rest)
+        return replace(self, rest=self.rest + str(Clause(rest)), clause=replace(frame, parts=parts))
 
     @property
     def sentence(self) -> str:

@@ -6,7 +6,6 @@ from dataclasses import replace
 from datetime import date, timedelta
 
 from babel.dates import format_date
-from babel.lists import format_list
 
 from ppcfetch.catalogue.wordings import changes
 from ppcfetch.catalogue.words import count_ads
@@ -17,6 +16,14 @@ from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.rows.ranking import is_feed, is_minor, is_summary
 from ppcfetch.tracking.news.rows.stories import CUTS
 from ppcfetch.tracking.news.words.act_words import biggest_under, describe_act
+from ppcfetch.tracking.news.words.clause import (
+    Clause,
+    claim,
+    grounds_of,
+    put_into,
+    quote_claim,
+    series_of,
+)
 from ppcfetch.tracking.news.words.line import DOUBT_MARK, Line, fill_in
 from ppcfetch.tracking.phrases.moves import PRICE_MOVES, UNDIRECTED, MoveKind
 from ppcfetch.tracking.phrases.phrase import JOINT
@@ -49,20 +56,32 @@ def describe_move(event: Event, today: date) -> Line:
     if amounts and (size := size_of(event)):
         amounts = {**amounts, "now": f"{amounts['now']} ({size})"}
     line = fill_in(sentence, what, who=_who(event), old=_quoted(event.old_phrase), **amounts)
+    also = _(" (the ad also says {})").format(_quoted(aside)) if aside else ""
+    own, others = claim(event, also, _older_ad(event, today), _when(event, today)), _others(event)
+    subject = () if is_summary(event) else grounds_of(event)
+    line = line.with_clauses(_frame(event, others), subject, own, others, _paid_for(event))
     return replace(
         with_folded(line, event),
-        rest=line.rest
-        + (_(" (the ad also says {})").format(_quoted(aside)) if aside else "")
-        + _older_ad(event, today)
-        + _when(event, today)
-        + _others(event)
-        + _paid_for(event),
         is_sentence=True,
         has_days=bool(event.steps or event.away_since or _older_ad(event, today)),
         evidence=_evidence(event) if "{now}" in sentence and event.old_phrase else "",
         note=_note(event),
         is_doubted=event.is_doubted and not is_summary(event),
     )
+
+
+def _frame(row: Event, others: Clause) -> Clause:
+    """Return an empty clause with a row's grounds, the first wording first.
+
+    If the sentence is true of the `others` too, those take the place of a withdrawn first wording.
+    """
+    if is_summary(row):
+        return Clause((), grounds_of(*row.members), is_shared=True)
+    moves = [part.move for part in row.parts if part.move]
+    names_amounts = "{now}" in row.row.sentence
+    claims = {(move.kind, names_amounts and (move.topic, move.old_topic)) for move in moves}
+    is_shared = row.is_offer and len(claims) == 1 and "{old}" not in row.row.sentence
+    return Clause((), (*grounds_of(row), *(others.grounds if is_shared else ())), is_shared)
 
 
 def _sentence(event: Event) -> str:
@@ -94,11 +113,13 @@ def with_folded(line: Line, row: Event) -> Line:
         label = plural(count, "{} wording ended with it", "{} wordings ended with it")
     else:
         label = plural(count, "{} new wording", "{} new wordings")
-    folded = list(dict.fromkeys(_member(one, row) for one in _unquoted_members(row)))
+    members = (_member(member, row) for member in _unquoted_members(row))
+    folded = {str(clause): clause for clause in members}
     return replace(
         line,
         folded_label=label if folded else "",
-        folded=folded,
+        folded=list(folded),
+        folded_clauses=list(folded.values()),
         more_folded=count - len(row.opened),
     )
 
@@ -125,13 +146,14 @@ def _is_within(quotation: str, others: Iterable[str]) -> bool:
     return any(set(quotation.split(JOINT)) <= set(one.split(JOINT)) for one in others)
 
 
-def _member(member: Event, row: Event) -> str:
-    words = _quoted(member.phrase)
+def _member(member: Event, row: Event) -> Clause:
+    own: list[str | Clause] = [replace(quote_claim(member, member.phrase), role="subject")]
     if is_feed(row) and (amounts := _amounts(member)):
-        words += _(" (before: {})").format(isolate(amounts["was"]))
+        own.append(_(" (before: {})").format(isolate(amounts["was"])))
     if member.steps and (last := member.latest.away_since):
-        words += _(", last seen on {}").format(_date(last, row.day))
-    return words + _others(member) + (_(" (unconfirmed)") if member.is_doubted else "")
+        own.append(claim(member.latest, _(", last seen on {}").format(_date(last, row.day))))
+    others, doubt = _others(member), _(" (unconfirmed)") if member.is_doubted else ""
+    return replace(_frame(member, others), parts=(claim(member, *own), others, doubt))
 
 
 def tell_move(event: Event) -> str:
@@ -249,7 +271,7 @@ def _older_ad(event: Event, today: date) -> str:
     return since + _(", and earlier said {}").format(old) + days
 
 
-def _when(event: Event, today: date) -> str:
+def _when(event: Event, today: date) -> str | Clause:
     """Return when an offer was last seen, or what became of it after its first step."""
     if event.away_since:
         return _(", last seen on {}").format(_date(event.away_since, today))
@@ -262,10 +284,10 @@ def _when(event: Event, today: date) -> str:
         _("; those words began on {}") if _older_ad(event, today) else _("; the offer began on {}")
     )
     launch = began.format(_date(first.day, today))
-    return _later_steps(event, later[1:], today) + launch
+    return Clause((_later_steps(event, later[1:], today), claim(first, launch)))
 
 
-def _later_steps(event: Event, later: Sequence[Event], today: date) -> str:
+def _later_steps(event: Event, later: Sequence[Event], today: date) -> str | Clause:
     began = "" if _older_ad(event, today) else _(" on {}").format(_date(event.day, today))
     if not later:
         return began
@@ -281,12 +303,17 @@ def _later_steps(event: Event, later: Sequence[Event], today: date) -> str:
                 if event.old_phrase
                 else _(", which was advertised for {}")
             )
-            return ran.format(days)
-        return _(" for {}").format(days)
-    steps = [_step(one, today) for one in later]
+            return claim(end, ran.format(days))
+        return claim(end, _(" for {}").format(days))
+    steps = [claim(step, _step(step, today)) for step in later]
     if len(steps) > _STEPS:
-        steps[:-1] = [plural(len(steps) - 1, "changed it {} time", "changed it {} times")]
-    return began + _(", then {}").format(format_list(steps, locale=LOCALE))
+        times = plural(len(steps) - 1, "changed it {} time", "changed it {} times")
+        steps[:-1] = [_counted(times, later[:-1])]
+    return Clause((began, put_into(_(", then {}"), series_of(steps))))
+
+
+def _counted(words: str, events: Sequence[Event]) -> Clause:
+    return Clause((words,), grounds_of(*events), is_shared=True)
 
 
 def _step(event: Event, today: date) -> str:
@@ -311,34 +338,49 @@ def _date(when: date, today: date) -> str:
     return str(format_date(when, pattern, locale=LOCALE))
 
 
-def _others(event: Event) -> str:
+def _others(event: Event) -> Clause:
     """Return what else a row stands for: an example of many moves, or a phrase's variants."""
     if is_feed(event):
         return _biggest_change(event)
     if is_summary(event):
-        return _(", such as {}").format(_quoted(event.phrase))
+        return put_into(_(", such as {}"), quote_claim(event, event.phrase))
     if not event.variants:
-        return ""
+        return Clause()
     if event.is_offer and _count_quoted(event) == 1:
         ads = event.ads - event.parts[0].ads
-        return _also_in(event).format(plural(ads, "{} other ad", "{} other ads")) if ads else ""
-    if event.is_offer:
-        return _further_quotes(event)
-    # A longer difference is a rewording or a misreading, and no name of a product or a place.
-    slots = [one for one in _slots(event.phrase, event.variants) if len(one.split()) <= _SLOT]
-    named, more = [isolate(one) for one in dict.fromkeys(slots)], event.count - 1 - len(slots)
-    if not named:
-        return ""
-    if more:
-        named.append(_("{} more").format(number(more)))
-    return _("; the same goes for {}").format(format_list(named, locale=LOCALE))
+        counted = _counted(plural(ads, "{} other ad", "{} other ads"), event.parts[1:])
+        return _after_first(event, _also_in(event), counted) if ads else Clause()
+    return _further_quotes(event) if event.is_offer else _named_variants(event)
 
 
-def _biggest_change(feed: Event) -> str:
+def _after_first(row: Event, template: str, others: Clause) -> Clause:
+    """Return a row's other wordings, after words that go with the first wording."""
+    clause = put_into(template, others)
+    before, _others, after = clause.parts
+    return replace(clause, parts=(claim(row, before), others, claim(row, after)))
+
+
+def _named_variants(row: Event) -> Clause:
+    """Return the products or places in which the other wordings of a message differ."""
+    by_slot = dict[str, list[Event]]()
+    for part, slot in zip(row.parts[1:], _slots(row.phrase, row.variants), strict=False):
+        if len(slot.split()) <= _SLOT:  # A longer difference is a rewording or a misreading.
+            by_slot.setdefault(slot, []).append(part)
+    if not by_slot:
+        return Clause()
+    items = [_counted(isolate(slot), parts) for slot, parts in by_slot.items()]
+    named = [part.id for parts in by_slot.values() for part in parts]
+    if more := row.count - 1 - len(named):
+        unnamed = [part for part in row.parts[1:] if part.id not in named]
+        items.append(_counted(_("{} more").format(number(more)), unnamed))
+    return put_into(_("; the same goes for {}"), series_of(items))
+
+
+def _biggest_change(feed: Event) -> Clause:
     if not (feed.opened and _count_quoted(feed)):
-        return _(", each small or in few of its ads")
+        return Clause((_(", each small or in few of its ads"),))
     first = replace(feed.opened[0], brand=_("it"))
-    return _("; for example, {}").format(describe_move(first, first.day).sentence)
+    return put_into(_("; for example, {}"), describe_move(first, first.day).clause or Clause())
 
 
 def _also_in(change: Event) -> str:
@@ -347,22 +389,22 @@ def _also_in(change: Event) -> str:
     return _("; the same change is in {}") if is_same else _("; that amount is also new in {}")
 
 
-def _further_quotes(event: Event) -> str:
+def _further_quotes(event: Event) -> Clause:
     """Return the first few other ads of a folded row, and the number of the rest."""
     first = event.variants[:_QUOTED]
     headline = plain(event.phrases[0].headline) + JOINT
     opening = event.phrase.removesuffix(plain(event.phrases[0].text))
     shared = opening if opening.endswith(JOINT) else headline
     quotes = [
-        _quoted(one.removeprefix(shared if one.startswith(shared) else headline))
-        for place, one in enumerate(first)
+        quote_claim(part, one.removeprefix(shared if one.startswith(shared) else headline))
+        for place, (part, one) in enumerate(zip(event.parts[1:], first, strict=False))
         if not _is_within(one, [event.phrase, *first[:place]])
     ]
     repeated = len(event.opened[1 + _QUOTED :]) - len(_unquoted_members(event))
     if more := event.count - 1 - len(first) - repeated:
-        quotes.append(_("{} more").format(number(more)))
+        quotes.append(_counted(_("{} more").format(number(more)), event.parts[1 + len(first) :]))
     words = _also_in(event) if event.old_phrase else _("; also {}")
-    return words.format(format_list(quotes, locale=LOCALE)) if quotes else ""
+    return _after_first(event, words, series_of(quotes)) if quotes else Clause()
 
 
 def _slots(phrase: str, variants: Iterable[str]) -> Sequence[str]:

@@ -1,0 +1,69 @@
+"""The sentences of a report with their grounds, for `reports/clauses.html`."""
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.reporting.reports.changes import Change
+from ppcfetch.reporting.reports.grounds import grounds_of_row
+from ppcfetch.reporting.reports.repeats import says
+from ppcfetch.tracking.news.words.clause import Clause
+from ppcfetch.tracking.news.words.line import DOUBT_MARK
+from web.rendering.facts import ShownFacts
+
+_LONG = 190
+"""Characters of a first sentence: about two lines."""
+
+
+def frame_of(domain: DomainName, row: Change) -> Clause:
+    """Return an empty clause that lasts as long as a row does."""
+    if whole := row.line.clause:
+        return Clause((), (domain.name, *whole.grounds), whole.is_shared)
+    return Clause((), grounds_of_row(domain, row))
+
+
+def opening_grounds(domain: DomainName, row: Change) -> Sequence[str]:
+    """Return the grounds of the claim that opens a row. Its day and evidence rest on those."""
+    frame = frame_of(domain, row)
+    return frame.grounds[:2] if frame.is_shared else frame.grounds
+
+
+def quoted_grounds(row: Change, words: str) -> Sequence[str]:
+    """Return the grounds of those phrases of a row that some words repeat."""
+    return [ground for ground, phrase in row.phrases.items() if says(words, phrase)]
+
+
+def counted_grounds(domain: DomainName, row: Change) -> Sequence[str]:
+    """Return the grounds that have no words of their own in a row, but still get a correction."""
+    clauses = (frame_of(domain, row), row.line.clause or Clause(), *row.line.folded_clauses)
+    told = {ground for clause in clauses for ground in clause.all_grounds()}
+    return [ground for ground in grounds_of_row(domain, row) if ground not in told]
+
+
+def tell_row(domain: DomainName, row: Change, own_words: str) -> Clause:
+    """Return a row's sentence for the first page, or the author's words in its place."""
+    frame, line = frame_of(domain, row), row.line
+    if own_words:
+        return Clause(
+            (own_words,), [*opening_grounds(domain, row), *quoted_grounds(row, own_words)]
+        )
+    if line.clause is None:
+        return replace(frame, parts=(row.sentence or f"{line}.",))
+    parts = line.clause.parts
+    if row.under and len(row.sentence) > _LONG:  # The rival's chapter has the further clauses.
+        parts = (replace(line, rest=line.rest.partition(";")[0]).sentence,)
+    return replace(frame, parts=(*parts, ".", DOUBT_MARK if line.is_doubted else ""))
+
+
+def tell_figures(sentence: str, shown: ShownFacts) -> Clause:
+    """Return a sentence about a domain, in which its fall and its "none since" can go alone."""
+    idle = shown.idle_ground.split()
+    before, phrase, after = sentence.rpartition(shown.phrase)
+    if not shown.facts.numbers.ads:
+        return Clause((sentence,), idle)
+    if not phrase:
+        return Clause((sentence,))
+    second, caveat = shown.endings
+    fall = () if shown.facts.numbers.is_average else shown.fall_ground.split()
+    count = phrase.removesuffix(second + caveat)
+    return Clause((before, count, Clause((second,), fall), Clause((caveat,), idle), after))
