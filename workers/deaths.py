@@ -5,28 +5,30 @@ from collections.abc import Sequence
 import structlog
 
 from ppcfetch.queue.lease import Absence, Delivery
+from ppcfetch.queue.liveness import find_dead
 from ppcfetch.queue.worker_ports import WorkerPorts
 
 GRACE_SECONDS = 1.0
-"""How long a process must stay absent. A worker with jobs asks the database twice a second, so one
-that has only lost its connections is back by then. The first look of a new worker does not
-wait: a successor has already kept the jobs waiting while it started."""
+"""How long a process must look dead. A worker with jobs calls each server at least twice a second,
+so one that has only lost its connections is back by then."""
 
 
 class DeathWatch:
     """Remembers since when the holders of jobs have been absent; only one thread may use it."""
 
     def __init__(self, ports: WorkerPorts) -> None:
+        self.is_in_doubt = False
+        """In this look a holder had no session but a sign of life, which may be about to expire."""
         self._presence = ports.presence
+        self._signs = ports.signs_of_life
         self._clock = ports.clock
-        self._looks = 0
         self._since: dict[Absence, float] = {}
         self._earlier: dict[Absence, float] = {}
 
     def begin_look(self) -> None:
         """Forget every absence that the last look did not see."""
         self._earlier, self._since = self._since, {}
-        self._looks += 1
+        self.is_in_doubt = False
 
     def abandoned(self, deliveries: Sequence[Delivery]) -> list[Delivery]:
         """Expire the leases of dead processes, and return the deliveries that those still hold.
@@ -35,17 +37,20 @@ class DeathWatch:
         holder until the job is leased again. Raises: DatabaseUnavailable.
         """
         job_ids = [delivery.job_id for delivery in deliveries if delivery.job_id is not None]
-        if self._presence is None or not job_ids:
+        if self._presence is None or self._signs is None or not job_ids:
             return []
         asked = self._clock.monotonic()
         absences = self._presence.absences(job_ids)
+        without_session = {absence.process_key for absence in absences if not absence.is_expired}
+        alive = without_session - find_dead(without_session, self._signs)
+        self.is_in_doubt |= bool(alive)
+        absences = [absence for absence in absences if absence.process_key not in alive]
         now = self._clock.monotonic()
         self._since |= {absence: self._earlier.get(absence, now) for absence in absences}
-        is_first_look = self._looks == 1
         dead = [
             absence
             for absence in absences
-            if is_first_look or absence.is_expired or asked - self._since[absence] >= GRACE_SECONDS
+            if absence.is_expired or asked - self._since[absence] >= GRACE_SECONDS
         ]
         if unexpired := [absence for absence in dead if not absence.is_expired]:
             self._presence.expire(unexpired)

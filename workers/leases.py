@@ -8,13 +8,14 @@ When a delivery gets no lease, its message is treated as follows:
 - The job has ended, or is not due or admitted: it is removed.
 - No starts are left, there is no such job, or it is unreadable: it is dead-lettered.
 - The kind of job is unknown: it is removed, and the job is offered again after a minute.
-- This worker already runs a suspect job: it is kept until that ends or another worker claims it.
+- This worker already runs a suspect job: it is kept, and now and then offered to other workers.
 - Its format version is unknown: it is left for a newer worker, up to 20 deliveries.
 """
 
+import math
 import uuid
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import AbstractContextManager, nullcontext
+from contextlib import AbstractContextManager, nullcontext, suppress
 from typing import Any
 
 import structlog
@@ -58,6 +59,7 @@ class Leasing:
         self._clock = ports.clock
         self._admitter = admitter
         self._showing_life = showing_life
+        self._offer_at = -math.inf
 
     def lease(self, deliveries: Sequence[Delivery]) -> Sequence[ActiveLease]:
         """Lease what can be leased, and answer the rest.
@@ -82,12 +84,29 @@ class Leasing:
         lease is oldest is first, so none waits twice for a job that keeps killing its workers.
         """
         suspects = self._leases.suspects
-        if not suspects or any(held.is_suspect for held in self._leases.all()):
+        if not suspects or self._runs_suspect():
             return ()
         job_id = min(suspects, key=lambda job_id: suspects[job_id][0])
         _, delivery = suspects.pop(job_id)
         with self._showing_life():
             return self._lease({job_id: delivery}, suspects=True)
+
+    def offer_suspects(self) -> None:
+        """Publish the waiting suspects again, once a heartbeat, for a worker that runs none.
+
+        Call this only when the stream is empty, so that the jobs lose no place in line. Without
+        another free worker they come back at once.
+        """
+        suspects, now = self._leases.suspects, self._clock.monotonic()
+        if suspects and now >= self._offer_at and self._runs_suspect():
+            self._offer_at = now + self._limits.renew.total_seconds()
+            in_turn = sorted(suspects.values(), key=lambda waiting: waiting[0])
+            with suppress(StreamUnavailable):  # They go on waiting here.
+                self._acks.move([delivery for _, delivery in in_turn], self._pool)
+                suspects.clear()
+
+    def _runs_suspect(self) -> bool:
+        return any(held.is_suspect for held in self._leases.all())
 
     def _lease(self, by_job: Mapping[int, Delivery], *, suspects: bool) -> Sequence[ActiveLease]:
         asked = self._clock.monotonic()

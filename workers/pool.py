@@ -200,7 +200,9 @@ class WorkerPool:
         leased = self._leasing.lease_suspect()
         if not leased:
             deliveries = self._receiver.receive(free)
-            if deliveries and (self.stopping.is_set() or self._pause_watcher.is_paused()):
+            if not deliveries:
+                self._leasing.offer_suspects()
+            elif self.stopping.is_set() or self._pause_watcher.is_paused():
                 # Not leased yet, so there is no row to change: let others have them at once.
                 self._ports.acks.move(deliveries, self._work.pool)
                 return

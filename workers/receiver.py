@@ -14,6 +14,8 @@ from workers.repair import Repair
 LOOK = 100
 MAX_BLOCK = timedelta(seconds=2)
 _MIN_BLOCK = timedelta(milliseconds=10)
+_SOON = 0.25
+"""The share of the time between two looks after which something that is awaited is tested again."""
 
 
 class Receiver:
@@ -49,6 +51,8 @@ class Receiver:
 
     def _until_next_look(self) -> timedelta:
         left = timedelta(seconds=self._look_at - self._clock.monotonic())
+        if self._leases.suspects:  # No message announces their turn.
+            left = min(left, timedelta(seconds=self._look_every * _SOON))
         return min(max(left, _MIN_BLOCK), MAX_BLOCK)
 
     def _recover(self, free: int) -> Sequence[Delivery]:
@@ -76,7 +80,8 @@ class Receiver:
         else:
             self._is_starting = False
             self._seen_since = {t: at for t, at in self._seen_since.items() if t in pending}
-            self._look_at = self._clock.monotonic() + self._look_every
+            share = _SOON if self._deaths.is_in_doubt else 1
+            self._look_at = self._clock.monotonic() + self._look_every * share
         return claimed
 
     def _note(self, found: Sequence[PendingDelivery]) -> None:

@@ -52,6 +52,7 @@ from ppcfetch.queue.postgres.presence import PostgresPresence, show_presence
 from ppcfetch.queue.postgres.sweep import PostgresDue, forget_worker, note_worker, read_epoch
 from ppcfetch.queue.redis.consumers import ConsumerName, take_name, this_process
 from ppcfetch.queue.redis.maintenance import RedisStreamMaintenance
+from ppcfetch.queue.redis.signs_of_life import RedisSignsOfLife
 from ppcfetch.queue.redis.stream import RedisAcknowledger, RedisDeliveries, RedisPublisher
 from ppcfetch.queue.sweep import TURN_IN_ROUNDS, Schedule
 from ppcfetch.queue.worker_ports import Handler, Run, WorkerPorts
@@ -316,7 +317,8 @@ def open_worker(
             holder=name.holder,
             name=name,
             jobs=open_jobs(leasing),
-            presence=PostgresPresence(leasing, limits),
+            presence=PostgresPresence(leasing, limits, sending={MESSAGE}),
+            signs_of_life=RedisSignsOfLife(redis.renewing, keys),
             beat_jobs=open_jobs(open_pool(f"ppcfetch beat {pool}", size=1)),
             deliveries=RedisDeliveries(
                 redis, keys, pool=pool, consumer=consumer, lease=limits.lease

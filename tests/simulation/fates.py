@@ -30,7 +30,6 @@ class Fates:
         self.outages: Counter[str] = Counter()
         self.cut: Counter[tuple[str, Server]] = Counter()
         self._lease = world.limits.lease.total_seconds()
-        self._have_looked: set[str] = set()
         self._random = world.dice.random
         for fault in faults:
             self.later(fault.at, partial(self._time_has_come, fault))
@@ -57,8 +56,6 @@ class Fates:
 
     def reached(self, wire: Wire, call: str, side: Side) -> None:
         """Let faults strike that wait for this moment."""
-        if (call, side) == ("absences", Side.AFTER):
-            self._note_look(wire.user.name)
         if not self.waiting or self.waiting[0].at > self.world.scheduler.now:
             if side is Side.AFTER and self._random() < 0.25:
                 self.world.scheduler.sleep(self.latency(Server.DATABASE))
@@ -67,14 +64,6 @@ class Fates:
             if fault in self.waiting:
                 self.waiting.remove(fault)
                 self._strike(fault, wire)
-
-    def _note_look(self, process: str) -> None:
-        """A new worker believes false evidence at once, which may cost a job one start."""
-        database = self.world.database
-        cut_off = database.absent - database.dead - database.returning
-        if cut_off and process not in self._have_looked:
-            self._note("first look at false evidence", hit=True, cost=1, length=0)
-        self._have_looked.add(process)
 
     def _note(self, kind: str, *, hit: bool, cost: int, length: float) -> None:
         until = self.world.scheduler.now + length + LINGERS_LEASES * self._lease

@@ -11,7 +11,6 @@ from enum import Enum
 
 from ppcfetch.queue.lease import Limits
 from tests.simulation.wires import Server, Side
-from workers.deaths import GRACE_SECONDS
 
 CALLS: dict[Server, tuple[str, ...]] = {
     Server.DATABASE: (
@@ -21,7 +20,8 @@ CALLS: dict[Server, tuple[str, ...]] = {
     ),
     Server.REDIS: (
         "receive", "receive", "pending", "claim", "claim", "settle", "settle", "move", "renew",
-        "publish", "dead_letter", "keep", "take_name", "restore", "delete_orphans",
+        "publish", "dead_letter", "keep", "take_name", "restore", "delete_orphans", "leave",
+        "missing",
     ),
     Server.ARCHIVE: ("page",),
 }  # fmt: skip
@@ -45,16 +45,16 @@ class Cost(Enum):
     ONE = 1
     EACH_LEASE = 2
     """One, and another for each lease that it lasts."""
-    EACH_GRACE = 3
-    """One for each time that an absence can be confirmed while it lasts."""
 
 
 KINDS: dict[str, tuple[int, Cost]] = {
     "kill": (6, Cost.ONE),
     "power cut": (2, Cost.ONE),
     "pause": (6, Cost.ONE),
-    "sessions lost": (4, Cost.EACH_GRACE),
+    "sessions lost": (4, Cost.EACH_LEASE),
     "sessions lost for a moment": (3, Cost.NONE),
+    "cut off from the database": (4, Cost.EACH_LEASE),
+    "cut off from redis": (2, Cost.EACH_LEASE),
     "database restarted": (2, Cost.NONE),
     "lost answer": (6, Cost.NONE),
     "lost call": (3, Cost.NONE),
@@ -120,8 +120,6 @@ class Fault:
         cost = KINDS[self.kind][1]
         if cost is Cost.EACH_LEASE:
             return 1 + int(self.length / limits.lease.total_seconds())
-        if cost is Cost.EACH_GRACE:
-            return 1 + int(self.length / GRACE_SECONDS)
         return int(cost is Cost.ONE)
 
     def __str__(self) -> str:

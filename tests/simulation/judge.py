@@ -79,7 +79,8 @@ class Judge:
         that keeps killing its workers.
         """
         faults = self.world.ledger.faults
-        if row.job.starts and faults["poison"]:
+        has_killer = faults["poison"] or faults["crash after progress"]
+        if has_killer and self.world.database.is_suspect(row):
             return MAX_LEASES_BEHIND_POISON
         again = bool(faults["redis clock back"]) + bool(faults["group destroyed"])
         return 1 + ROUND_IN_LEASES * (1 + again)
@@ -174,6 +175,8 @@ class Judge:
             poisoned = row.job.subject == self.world.archive.poison
             # A job that kills its workers may cost each of its neighbours one start.
             others = ledger.cost if poisoned else ledger.cost - max(ledger.faults["poison"] - 1, 0)
+            if job_id not in ledger.crashes:  # One that saves pages is known after two crashes.
+                others -= sum(max(crashes - 2, 0) for crashes in ledger.crashes.values())
             if worn_out and others < self.world.limits.max_starts:
                 self._accuse(f"L3: {others} faults killed job {job_id}: {row.job.error}")
             if poisoned and row.job.state not in {JobState.DEAD, JobState.CANCELLED}:
@@ -205,4 +208,5 @@ class Judge:
 def _may_run(process: Process, row: JobRow) -> bool:
     """Return whether a process with a free slot could run a job: of suspects only one at a time."""
     runs_suspect = any(held.is_suspect for held in process.leases.all())
-    return process.post.pool is row.job.pool and not (row.job.starts and runs_suspect)
+    is_suspect = process.world.database.is_suspect(row)
+    return process.post.pool is row.job.pool and not (is_suspect and runs_suspect)

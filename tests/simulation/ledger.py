@@ -43,6 +43,9 @@ class Ledger:
     refused_writes: int = 0
     expired: Counter[str] = field(default_factory=Counter)
     """Leases that were ended early, by what had become of their holder."""
+    crashes: Counter[int] = field(default_factory=Counter)
+    """How many workers each job has killed after progress."""
+    crashed_at: dict[int, float] = field(default_factory=dict)
     complete: int = 0
     slowest: float = 0.0
     looks: dict[tuple[int, str], Mapping[str, datetime | None]] = field(default_factory=dict)
@@ -69,7 +72,7 @@ class Ledger:
     found: dict[int, set[str]] = field(default_factory=dict)
     fetch_pages: Counter[int] = field(default_factory=Counter)
     useful: Counter[int] = field(default_factory=Counter)
-    """The last page of a fetch that brought an ad new to it."""
+    """The last page of a fetch that brought an ad new to it, or a date that calls for a lap."""
 
     def backup(self) -> Mapping[str, object]:
         """Return what is true of the database as it is now."""
@@ -123,6 +126,22 @@ class Ledger:
         if job.starts > 1:
             self.violation(f"L3: the lease of job {job.id} ended early at start {job.starts}")
 
+    def crashed(self, culprit: Lease, running: Collection[Lease]) -> None:
+        """L3: from its third crash in a row, a job costs no neighbour a second start."""
+        job_id, now = culprit.job.id, self.now()
+        is_known = (
+            self.crashes[job_id] >= 2
+            and now - self.crashed_at[job_id] < 10 * self.limits.lease.total_seconds()
+            and culprit.request == self.newest.get(job_id, culprit).request
+            and not (self.retries[job_id] or self.faults["database rewound"])
+        )
+        for lease in running:
+            if is_known and lease.job.id != job_id and lease.job.starts > 1:
+                self.violation(f"L3: job {job_id} cost job {lease.job.id} start {lease.job.starts}")
+        self.crashes[job_id] += 1
+        self.crashed_at[job_id] = now
+        self.fault("crash after progress", until=now)
+
     def _look_for_cause(self, job_id: int) -> None:
         """L3: a lease ends with a report of its holder or by a fault."""
         before = self.unreported.get(job_id)
@@ -170,6 +189,8 @@ class Ledger:
             key = (job.subject, ad.creative_id)
             self.found.setdefault(fetch_id, set()).add(ad.creative_id)
             first, last = self.shown.get(key, (ad.first_shown, ad.last_shown))
+            if _later(last, ad.last_shown) != last:
+                self.useful[fetch_id] = self.fetch_pages[fetch_id]
             self.shown[key] = _earlier(first, ad.first_shown), _later(last, ad.last_shown)
 
     def asked(self, job: Job, *, granted: bool) -> None:

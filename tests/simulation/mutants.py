@@ -57,11 +57,57 @@ workers/leases.py
 - mine.delivery = delivery
 + pass
 * a worker runs one suspect at a time (unit/workers/test_lease_faults.py)
-- if not suspects or any(held.is_suspect for held in self._leases.all()):
+- if not suspects or self._runs_suspect():
 + if not suspects:
-* the suspect with the fewest starts is first (unit/workers/test_lease_faults.py)
+* the suspect that ran longest ago is first (unit/workers/test_lease_faults.py)
 - job_id = min(suspects, key=lambda job_id: suspects[job_id][0])
 + job_id = next(iter(suspects))
+* a waiting suspect is offered to other workers (unit/workers/test_crash_loops.py)
+- if suspects and now >= self._offer_at and
++ if False and
+* a waiting suspect is offered once a heartbeat (unit/workers/test_crash_loops.py)
+-  and now >= self._offer_at
+workers/active_leases.py
+* a job in a crash loop stays a suspect despite progress (seeds)
+- starts > 1 or self._lease.crashes_often
++ starts > 1
+* a job in a crash loop gives way to other suspects (unit/workers/test_crash_loops.py)
+- self.pages > 0 and is_long
++ False
+ppcfetch/queue/postgres/crash_loops.py
+* a second recovery is a crash loop (contract/queue/postgres/test_crash_loops.py)
+- THEN count(*) > 0
++ THEN false
+* a repeated request is no crash loop (contract/queue/postgres/test_crash_loops.py)
+-  AND jobs.request <> asked.request
+* a crash loop is over after ten leases (contract/queue/postgres/test_crash_loops.py)
+- - 10 * CAST
++ - 99 * CAST
+ppcfetch/queue/postgres/admission.py
+* a job in a crash loop takes no place in the window (contract/queue/postgres/test_crash_loops.py)
+- jobs.fence < 3 OR
++ true OR
+ppcfetch/operations/alarms/queue.py
+* one crash is no crash loop (contract/operations/test_alarms.py)
+-  HAVING count(*) > 1
+ppcfetch/operations/worker_liveness.py
+* an idle worker needs no sign of life (contract/operations/test_worker_liveness.py)
+-  and (row.was_busy or is_silent)
+ppcfetch/queue/redis/signs_of_life.py
+* a full Redis misses no sign of life (contract/operations/test_worker_liveness.py)
+- self._client.set(self._keys.probe, 1, px=1)
++ pass
+workers/pool.py
+* a worker with jobs leaves a sign of life (seeds)
+- self._start("sign-of-life", self._sign_of_life.run)
++ pass
+workers/sign_of_life.py
+* a sign of life lasts for a lease while the database fails (unit/workers/test_deaths.py)
+- self._lease if self._is_cut_off() else _LENGTH
++ _LENGTH
+* a sign of life covers the request for a lease (unit/workers/test_deaths.py)
+- self._is_leasing or self._leases.all()
++ self._leases.all()
 workers/receiver.py
 * a delivery that nobody works on is recovered (unit/workers/test_receiver.py)
 - return self._recover(free) or self
@@ -92,9 +138,8 @@ workers/deaths.py
 * a process that has lost its sessions gets a second to return (unit/workers/test_deaths.py)
 - asked - self._since[absence] >= GRACE_SECONDS
 + True
-* a successor does not wait for a second look (unit/workers/test_deaths.py)
-- self._looks == 1
-+ False
+* a process with a sign of life keeps its jobs (unit/workers/test_deaths.py)
+-  if absence.process_key not in alive
 * an absence is forgotten when the process is back (unit/workers/test_deaths.py)
 - self._earlier, self._since = self._since, {}
 + self._earlier = self._since
@@ -130,6 +175,10 @@ ppcfetch/queue/postgres/presence.py
 * a recovered job without progress waits for the lease (contract/queue/postgres/test_presence.py)
 - recoveries.request = jobs.request
 + false
+* a crash loop with progress waits for the lease (contract/queue/postgres/test_presence.py)
+-     AND NOT EXISTS (SELECT FROM {RECENT_RECOVERIES})
+* a job that sends something waits for the lease (contract/queue/postgres/test_presence.py)
+-  AND kind <> ALL(CAST(%(sending)s AS text[]))
 * a heartbeat since an absence keeps the lease (contract/queue/postgres/test_presence.py)
 - USING (id, request, beat_at)
 + USING (id, request)
@@ -274,6 +323,8 @@ ppcfetch/queue/postgres/jobs.py
 -             WHEN jobs.starts >= %(max_starts)s THEN 'dies'
 * a suspect is leased on request only (contract/queue/postgres/test_jobs_take.py)
 -             WHEN jobs.starts > 0 AND NOT %(suspects)s THEN 'suspect'
+* a job in a crash loop is leased on request only (contract/queue/postgres/test_crash_loops.py)
+-             WHEN NOT %(suspects)s AND {CRASHES_OFTEN} THEN 'suspect'
 * a heartbeat compares the request (contract/queue/postgres/test_jobs_beat.py)
 - SELECT jobs.id FROM jobs JOIN asked USING (id, request) WHERE jobs.state = 'running'
 + SELECT jobs.id FROM jobs JOIN asked USING (id) WHERE jobs.state = 'running'

@@ -1,12 +1,13 @@
 """A worker process: the real one (`workers.pool.WorkerPool`), its threads being actors."""
 
-from collections.abc import Callable, Iterator
+import math
+from collections.abc import Callable, Collection, Iterator
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any
 
-from ppcfetch.errors import PpcFetchError, StreamUnavailable
+from ppcfetch.errors import LeaseLost, PpcFetchError, StreamUnavailable
 from ppcfetch.fetching.refresh.fetch import WALK
 from ppcfetch.fetching.walk.run_job import Progress, run_job
 from ppcfetch.pool import Pool
@@ -22,6 +23,8 @@ if TYPE_CHECKING:
 
 POLL = timedelta(seconds=1.5)
 """Less often than the real one: most of these calls change nothing."""
+PROMPT_SECONDS = 0.5
+"""A process whose call takes longer does not reach Redis meanwhile."""
 POOLED_EVERY = 5
 """One process in so many is behind a pooler, where its death leaves no evidence."""
 
@@ -72,6 +75,33 @@ class ActorMailbox:
         return not self._items
 
 
+class WatchedSigns:
+    """Port SignsOfLife, which notes when its process last failed to reach Redis."""
+
+    def __init__(self, redis: Any, scheduler: Scheduler) -> None:
+        self._redis = redis
+        self._scheduler = scheduler
+        self._failed_at = -math.inf
+        self._late_at = math.inf
+
+    def leave(self, process_key: int, length: timedelta) -> None:
+        self._late_at = self._scheduler.now + PROMPT_SECONDS
+        is_prompt = False
+        try:
+            self._redis.leave(process_key, length)
+            is_prompt = self._scheduler.now <= self._late_at
+        finally:
+            self._late_at = math.inf
+            if not is_prompt:
+                self._failed_at = self._scheduler.now
+
+    def missing(self, process_keys: Collection[int]) -> frozenset[int]:
+        return frozenset(self._redis.missing(process_keys))
+
+    def has_failed_since(self, moment: float) -> bool:
+        return self._failed_at >= moment or self._scheduler.now > self._late_at
+
+
 class Process:
     """A process from its start to its end; its threads (port Threads) are actors."""
 
@@ -81,9 +111,13 @@ class Process:
         self.name = f"{post.host}/{post.pool}#{number}"
         self.alive = True
         self.paused_until = 0.0
+        self.sessionless_until = 0.0
         self.clock = ProcessClock(world.scheduler, world.jitter)
         self.consumer = ""
         self.wires = {server: Wire(self, server, world.scheduler, world.fates) for server in Server}
+        self.first_pages: dict[int, int] = {}
+        """How many pages each job had when this process first read one for it."""
+        self._signs = WatchedSigns(self.wires[Server.REDIS].port(world.redis), world.scheduler)
         self._began = world.scheduler.now
         self._worker: WorkerPool | None = None
         self._is_stopping = False
@@ -107,6 +141,18 @@ class Process:
         worker = self._worker
         free = worker is not None and worker.slots.free > 0 and not worker.stopping.is_set()
         return self.alive and awake and free
+
+    def must_keep(self, job_id: int, request: str | None) -> bool:
+        """Return whether it runs this lease within its deadline, and always reached a server."""
+        held = self.leases.of(job_id)
+        if held is None or held.lease.request != request:
+            return False
+        try:
+            held.check()
+        except LeaseLost:
+            return False
+        lost_redis = self.paused_until >= held.began or self._signs.has_failed_since(held.began)
+        return not (lost_redis and self.sessionless_until >= held.began)
 
     def wire_to(self, server: Server) -> Wire:
         """Return its link to a server."""
@@ -197,7 +243,9 @@ class Process:
             pauses=database,
             handlers={WALK: self._walk},
             clock=self.clock,
+            idle_chores=lambda: ["wordings"],  # It does nothing here, in a real thread.
             presence=database,
+            signs_of_life=self._signs,
         )
 
     def _walk(self, run: Run) -> Iterator[Progress | None]:

@@ -58,7 +58,8 @@ class Summary:
             "faults": dict(sorted(self.faults.items())),
             "faults_in_flight": dict(sorted(self.hits.items())),
             "kills": sum(
-                self.faults[kind] for kind in ("kill", "stop and kill", "poison", "power cut")
+                self.faults[kind]
+                for kind in ("kill", "stop and kill", "poison", "power cut", "crash after progress")
             ),
             "leases_ended_by_death": self.expired["dead holder"],
             "leases_ended_by_false_evidence": self.expired["living holder"],

@@ -38,6 +38,8 @@ if TYPE_CHECKING:
     from tests.simulation.world import World
 
 PAGE_SIZE = 2
+MAX_CRASHES = 7
+"""After progress, in one run: more than a job has starts."""
 
 
 class WatchedDatabase(FakeDatabase):
@@ -46,6 +48,7 @@ class WatchedDatabase(FakeDatabase):
     def __init__(self, ledger: Ledger, *, limits: Limits, now: Callable[[], float]) -> None:
         super().__init__(limits=limits, now=now)
         self.ledger = ledger
+        self.processes: Sequence[Process] = ()
         self.rewound = 0
         self.dead: set[str] = set()
         """The absent processes that have really ended."""
@@ -69,7 +72,15 @@ class WatchedDatabase(FakeDatabase):
         for answer in answers.values():
             if isinstance(answer, Lease) and answer.request != before[answer.job.id]:
                 self.ledger.started(answer, pool)
+                if answer.recovered_from:
+                    self._judge_takeover(answer.job.id, before[answer.job.id])
         return answers
+
+    def _judge_takeover(self, job_id: int, request: str | None) -> None:
+        """L5: a living worker keeps its job, unless a promoted standby has lost its heartbeats."""
+        for process in self.processes:
+            if process.must_keep(job_id, request) and not self.rewound:
+                self.ledger.violation(f"L5: job {job_id} was taken from the living {process.name}")
 
     def expire(self, absences: Sequence[Absence]) -> None:
         held = self._held_rows()
@@ -184,7 +195,7 @@ class SimArchive:
     """An archive that shows each domain's ads longer, the later it is asked.
 
     A request for the poison domain kills its process. A page of the slow one may take longer than a
-    lease.
+    lease. The crashing one kills each process that has saved one of its pages.
     """
 
     is_still = True
@@ -201,11 +212,13 @@ class SimArchive:
         *,
         poison: str | None = None,
         slow: str | None = None,
+        crashing: str | None = None,
     ) -> None:
         self.world = world
         self.pages = pages
         self.poison = poison
         self.slow = slow
+        self.crashing = crashing
         self.answers: list[Exception] = []
         self.lost: set[str] = set()
         """Domains for which it fails, while it answers for others."""
@@ -273,6 +286,8 @@ class Visit:
             self._world.ledger.fault("poison", until=self._world.scheduler.now)
             self._process.die("killed by a poison job")
             self._world.scheduler.stop_for_ever()
+        if query.domain.name == archive.crashing:
+            self._crash_after_progress()
         if query.domain.name == archive.slow:
             leases = self._world.dice.uniform(0.3, 1.6)
             self._world.scheduler.sleep(leases * self._world.limits.lease.total_seconds())
@@ -289,6 +304,14 @@ class Visit:
             self._world.ledger.repeated(self._run.lease.job.id)
             page = replace(page, next_cursor=f"{next(archive.numbers)}|{page.next_cursor or ''}")
         return page
+
+    def _crash_after_progress(self) -> None:
+        job, ledger = self._run.lease.job, self._world.ledger
+        has_progress = job.pages > self._process.first_pages.setdefault(job.id, job.pages)
+        if has_progress and ledger.crashes.total() < MAX_CRASHES:
+            ledger.crashed(self._run.lease, [held.lease for held in self._process.leases.all()])
+            self._process.die(f"killed by job {job.id} after page {job.pages}")
+            self._world.scheduler.stop_for_ever()
 
     def acquire(self, pool: Pool) -> Permit | timedelta:
         leave = self._world.rate_limiter.acquire(pool)

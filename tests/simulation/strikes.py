@@ -2,6 +2,7 @@
 
 from collections.abc import Callable
 from datetime import timedelta
+from functools import partial
 from typing import TYPE_CHECKING
 
 from ppcfetch.errors import (
@@ -48,7 +49,7 @@ def cut_power(fates: "Fates", fault: Fault, victim: Process) -> None:
 
 
 def lose_sessions(fates: "Fates", fault: Fault, victim: Process) -> None:
-    """False evidence: it looks dead to others, and goes on working, at once or after a freeze."""
+    """It has no session, and goes on working, at once or after a freeze in which it looks dead."""
     world = fates.world
     busy = [process for process in world.processes if process.holds_work]
     victim = victim if victim.holds_work or not busy else busy[0]
@@ -59,6 +60,23 @@ def lose_sessions(fates: "Fates", fault: Fault, victim: Process) -> None:
         world.start(victim.post)
 
 
+def cut_off(fates: "Fates", fault: Fault, victim: Process, *, server: Server) -> None:
+    """The proxy before one server is down for a busy worker, and a new worker starts beside it."""
+    busy = [process for process in fates.world.processes if process.holds_work]
+    victim = victim if victim.holds_work or not busy else busy[0]
+    wire = victim.wires[server]
+    wire.sends = False
+    if server is Server.DATABASE:
+        _look_absent(fates, victim, fault.length)
+    if sum(process.post.pool is victim.post.pool for process in fates.world.processes) == 1:
+        fates.world.start(victim.post)
+
+    def heal() -> None:
+        wire.sends = True
+
+    fates.lasts(fault.length, heal)
+
+
 def lose_sessions_briefly(fates: "Fates", fault: Fault, victim: Process) -> None:
     """A proxy cuts its connections, and it is back with its next poll."""
     _look_absent(fates, victim, RECONNECT_SECONDS * fault.pick)
@@ -67,6 +85,7 @@ def lose_sessions_briefly(fates: "Fates", fault: Fault, victim: Process) -> None
 def _look_absent(fates: "Fates", victim: Process, seconds: float) -> None:
     database = fates.world.database
     database.absent.add(victim.name)
+    victim.sessionless_until = max(victim.sessionless_until, fates.world.scheduler.now + seconds)
 
     def reconnect() -> None:
         if victim.alive:
@@ -282,6 +301,8 @@ BY_PROCESS: dict[str, Callable[["Fates", Fault, Process], None]] = {
     "power cut": cut_power,
     "sessions lost": lose_sessions,
     "sessions lost for a moment": lose_sessions_briefly,
+    "cut off from the database": partial(cut_off, server=Server.DATABASE),
+    "cut off from redis": partial(cut_off, server=Server.REDIS),
     "pause": pause,
     "stop": stop,
     "stop and kill": stop_and_kill,

@@ -33,7 +33,7 @@ def test_no_order_of_events_breaks_a_promise(summary: Summary) -> None:
 
 @pytest.mark.proof
 def test_every_kind_of_fault_met_work_in_flight(summary: Summary) -> None:
-    kinds = [*KINDS, "clog", "poison", "egress broken"]
+    kinds = [*KINDS, "clog", "poison", "crash after progress", "egress broken"]
     rare = {kind: hits for kind in kinds if (hits := summary.hits[kind]) < MIN_HITS}
 
     assert rare == {}

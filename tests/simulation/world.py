@@ -20,7 +20,13 @@ from tests.simulation.ledger import Ledger
 from tests.simulation.moving import MovingArchive, is_moving
 from tests.simulation.process import Post, Process
 from tests.simulation.scheduler import Scheduler, Signal
-from tests.simulation.servers import SimArchive, WatchedDatabase, WatchedRedis, a_domain
+from tests.simulation.servers import (
+    MAX_CRASHES,
+    SimArchive,
+    WatchedDatabase,
+    WatchedRedis,
+    a_domain,
+)
 from tests.simulation.wires import Call, Server, Wire
 from tests.support.fakes.rate_limit import FakeRateLimiter
 from tests.support.fakes.redis import State
@@ -83,6 +89,7 @@ class World:
         clogs = draw_clogs(self.dice, lease=LEASE.total_seconds())
         self.backups: list[State] = [self.redis.backup()]
         self.processes: list[Process] = []
+        self.database.processes = self.processes
         self.posts = 0
         self.asking = 0
         self.haste = 1.0
@@ -175,11 +182,18 @@ class World:
         pages = {a_domain(n).name: self.dice.randint(1, 7) for n in range(count)}
         poison = a_domain(0).name if self.dice.random() < 1 / 12 else None
         slow = a_domain(1).name if self.dice.random() < 1 / 3 else None
+        crashing = a_domain(0).name if not poison and self.dice.random() < 1 / 8 else None
+        if crashing:
+            pages[crashing], slow = MAX_CRASHES + 1, a_domain(1).name
         if slow:
             pages[slow] = self.dice.randint(1, 2)
-        return SimArchive(self, pages, poison=poison, slow=slow)
+        return SimArchive(self, pages, poison=poison, slow=slow, crashing=crashing)
 
     def _hire(self) -> None:
+        if self.archive.crashing and self.dice.random() < 2 / 3:
+            for pool in Pool:  # No neighbour can escape to another worker.
+                self.start(Post("host-0", pool, 3))
+            return
         hosts = self.dice.randint(1, 3)
         for host in range(hosts):
             slots = self.dice.randint(1, 2)

@@ -51,3 +51,17 @@ def test_other_jobs_start_beside_it():
     stage.request()
 
     assert [held.lease.job.id for held in worker.lease()] == [3]
+
+
+def test_a_waiting_suspect_is_offered_to_other_workers_once_a_heartbeat():
+    stage, worker, _ = after_two_crashes(2)
+    worker.leasing.offer_suspects()
+    assert not worker.lease()
+    free = stage.worker()
+
+    worker.leasing.offer_suspects()
+    assert not free.lease()
+    stage.pass_time(stage.limits.renew)
+    worker.leasing.offer_suspects()
+
+    assert [held.lease.job.id for held in free.lease()] == [2]

@@ -1,6 +1,7 @@
 """When a lease ends early: its process has died, or has dropped it after a failure."""
 
 from datetime import timedelta
+from threading import Event
 
 import pytest
 
@@ -10,6 +11,7 @@ from ppcfetch.pool import Pool
 from ppcfetch.queue.outcome import Done, Leave
 from tests.support.stage import Stage
 from tests.unit.workers.test_receiver import ask_for
+from workers.sign_of_life import SignOfLife
 
 SECOND = timedelta(seconds=1)
 
@@ -42,6 +44,16 @@ def one_job_and_a_rescuer():
     return stage, holder, held, running_worker(stage)
 
 
+def sign_of(worker, *, is_cut_off=False):
+    return SignOfLife(
+        worker.ports,
+        leases=worker.leases,
+        limits=worker.limits,
+        woken=Event(),
+        is_cut_off=lambda: is_cut_off,
+    )
+
+
 def a_lease(stage):
     return pytest.approx(stage.limits.lease.total_seconds(), abs=2)
 
@@ -62,11 +74,52 @@ def test_the_job_of_a_dead_process_is_leased_at_the_second_look(reason):
     assert held.lease.recovered_from == holder.ports.holder.consumer
 
 
-def test_a_successor_leases_the_job_at_its_first_look():
+def test_a_successor_also_looks_twice():
     stage, holder, _, _ = one_job_and_a_rescuer()
     die(stage, holder)
 
-    assert seconds_until_lease(stage, stage.worker())[0] == 0
+    assert seconds_until_lease(stage, stage.worker())[0] == 1
+
+
+def test_a_process_that_has_not_noticed_its_lost_sessions_keeps_its_job_while_it_lives():
+    stage, holder, _, rescuer = one_job_and_a_rescuer()
+    die(stage, holder)
+
+    for _ in range(8):
+        sign_of(holder).renew()
+        stage.pass_time(SECOND / 2)
+        assert not rescuer.lease()
+    stage.pass_time(SECOND / 2)
+
+    assert seconds_until_lease(stage, rescuer)[0] == 1
+
+
+def test_a_process_that_knows_that_it_is_cut_off_may_also_be_slow():
+    stage, holder, _, rescuer = one_job_and_a_rescuer()
+    die(stage, holder)
+
+    sign_of(holder, is_cut_off=True).renew()
+
+    assert seconds_until_lease(stage, rescuer)[0] == a_lease(stage)
+
+
+def test_the_lease_decides_while_redis_can_store_no_sign_of_life():
+    stage, holder, _, rescuer = one_job_and_a_rescuer()
+    die(stage, holder)
+    stage.redis.full = True
+
+    assert sign_of(holder).renew()
+    assert seconds_until_lease(stage, rescuer)[0] == a_lease(stage)
+
+
+def test_an_idle_worker_writes_nothing_until_it_asks_for_a_lease():
+    stage = Stage()
+    sign = sign_of(stage.worker())
+
+    assert (sign.renew(), stage.redis.state.signs) == (False, {})
+    with sign.leasing():
+        assert (sign.renew(), len(stage.redis.state.signs)) == (True, 1)
+    assert not sign.renew()
 
 
 def test_a_silent_process_keeps_its_job_for_the_lease():
