@@ -169,6 +169,8 @@ class Judge:
             pages = ledger.commits[job_id] + ledger.starts[job_id] + lost_leases
             if len(self.world.archive.ways) > 1:
                 pages += ledger.answered_with_errors[job_id]  # requested again over another egress
+            else:
+                pages += ledger.rejected_cursors[job_id]  # the same run begins again at the top
             if ledger.calls[job_id] > pages:
                 self._accuse(f"I7: job {job_id} asked {ledger.calls[job_id]} of {pages} times")
             worn_out = row.job.state is JobState.DEAD and "started" in str(row.job.error)

@@ -19,7 +19,7 @@ Shown = tuple[datetime | None, datetime | None]
 FACTS = (
     "progress", "starts", "reports", "retries", "calls", "answered_with_errors", "first_looks",
     "commits", "errors", "rejected", "newest", "unreported", "pages", "shown",
-    "found", "fetch_pages", "useful",
+    "found", "fetch_pages", "useful", "rejected_cursors",
 )  # fmt: skip
 """What is true only as long as the database remembers it."""
 
@@ -57,6 +57,7 @@ class Ledger:
     retries: Counter[int] = field(default_factory=Counter)
     calls: Counter[int] = field(default_factory=Counter)
     answered_with_errors: Counter[int] = field(default_factory=Counter)
+    rejected_cursors: Counter[int] = field(default_factory=Counter)
     first_looks: dict[tuple[int, str], frozenset[str]] = field(default_factory=dict)
     commits: Counter[int] = field(default_factory=Counter)
     errors: defaultdict[int, list[type[Exception]]] = field(

@@ -10,6 +10,7 @@ from ppcfetch.archive.ad import Ad, ArchivePage, Query
 from ppcfetch.archive.egress import DIRECT, Permit
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import (
+    ArchiveRejected,
     ArchiveUnavailable,
     ArchiveUnreadable,
     LeaseLost,
@@ -274,6 +275,8 @@ class Visit:
             page: ArchivePage = self._far.answer(query, cursor, via)
         except PpcFetchError as error:
             ledger.answered_badly(job.id, error)
+            if cursor is not None and isinstance(error, ArchiveRejected):
+                ledger.rejected_cursors[job.id] += 1
             raise
         if cursor is not None and not page.ads:
             ledger.errors[job.id].append(ArchiveUnavailable)  # it may be doubted
