@@ -14,6 +14,7 @@ from ppcfetch.catalogue.export import COLUMNS, FileFormat, Selection, export_ads
 from ppcfetch.catalogue.figures import Bounds
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import DatabaseUnavailable
+from ppcfetch.infrastructure.database.spool import spooled
 from tests.contract.pages_rig import NOON, ad, fetched
 
 SHOES, BOOTS = DomainName("shoes.example"), DomainName("boots.example")
@@ -48,7 +49,7 @@ def store(engine: Engine) -> None:
         )
 
 
-def test_a_reader_who_stops_frees_the_connection_and_errors_arrive_in_the_end(
+def test_a_reader_who_stops_frees_the_connection_and_a_failed_query_begins_no_file(
     engine: Engine,
 ) -> None:
     store(engine)
@@ -64,6 +65,18 @@ def test_a_reader_who_stops_frees_the_connection_and_errors_arrive_in_the_end(
     broken = export_ads(engine, Selection(), FileFormat.CSV)
     with pytest.raises(DatabaseUnavailable, match="ad_content"):
         next(broken)
+
+
+def test_an_error_halfway_arrives_after_what_came_before_it() -> None:
+    def parts() -> Generator[bytes]:
+        yield b"rows"
+        raise DatabaseUnavailable("gone")
+
+    file = spooled(parts())
+
+    assert next(file) == b"rows"
+    with pytest.raises(DatabaseUnavailable, match="gone"):
+        next(file)
 
 
 def test_a_file_has_each_chosen_ad_once(engine: Engine) -> None:
