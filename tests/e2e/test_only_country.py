@@ -148,14 +148,15 @@ def test_readers_are_told_once_what_is_counted(deployment, chosen, note):
     advertiser = deployment.one("SELECT DISTINCT advertiser_id FROM ads")
     key = {"Authorization": f"Bearer {visitor.create_key()}"}
 
-    assert visitor.get(rivals).select("#trends")
+    empty = "No ads listed for the United Kingdom" if chosen else "No ads in the archive"
+    assert empty in visitor.get(rivals).select_one("#trends").text
     for path in (page, plain, rivals, f"{plain}/report", f"{rivals}/report"):
         assert visitor.get(path).text.count(note) == 1, path
     for path in (page, f"/advertisers/{advertiser}"):
         assert visitor.client.get(f"/api/v1{path}", headers=key).json()["only_country"] == chosen
     evidence = visitor.client.get(f"/advertisers/{advertiser}/evidence.zip").content
     assert note in ZipFile(BytesIO(evidence)).read("index.html").decode()
-    visitor.submit(f"/brands/{OAK}/settings", action=f"/brands/{OAK}", words="Oak Tents")
+    visitor.submit(f"/brands/{OAK}/settings", action=f"/brands/{OAK}/settings", words="Oak Tents")
     assert note in visitor.get(f"/brands/{OAK}").select_one("#searches").text
     no_ads = "that were shown in the United Kingdom" if chosen else "for this domain"
     assert f"lists no ads {no_ads}." in visitor.get("/domains/elm.example").text

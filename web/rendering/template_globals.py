@@ -6,7 +6,7 @@ from flask import Flask, current_app, request
 from jinja2 import StrictUndefined
 
 from ppcfetch.activity.change_words import LATE_ADS_NOTE, write_ads
-from ppcfetch.archive.only_country import country_note, no_ads_note, why_no_look_up
+from ppcfetch.archive.only_country import country_note, country_phrase, no_ads_note, why_no_look_up
 from ppcfetch.archive.pace import Lane, read_pace
 from ppcfetch.archive.sources.source import Feature
 from ppcfetch.catalogue.figures import AsOf
@@ -85,6 +85,7 @@ def install(app: Flask) -> None:
         name_or=name_or,
         next_check=next_check,
         next_check_of_list=next_check_of_list,
+        no_ads_label=_no_ads_label,
         no_ads_note=lambda: no_ads_note(site().only_country),
         number=number,
         write_ads=write_ads,
@@ -126,6 +127,13 @@ def source_lacks(feature: str) -> str:
 def _outage(lane: str = Lane.SEARCHES) -> str:
     """Return the sentences that say why all requests of a lane fail; empty if they do not."""
     return services().catalogue.read(read_pace, Lane(lane)).outage
+
+
+def _no_ads_label() -> str:
+    """Return the few words that an empty chart has room for."""
+    if code := site().only_country:
+        return _("No ads listed for {}").format(country_phrase(code))
+    return _("No ads in the archive")
 
 
 def archive_name() -> str:

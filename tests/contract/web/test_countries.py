@@ -73,3 +73,17 @@ def test_an_old_no_has_its_date_and_a_button(site, *, query, looked_up, then, wo
 
     assert words in page
     assert 'id="placements"' in page
+
+
+def test_a_site_for_one_country_neither_offers_nor_accepts_another(site):
+    site.store(a_fetch(), ads=[an_ad(1)], count=1)
+    ada, reason = site.variant(only_country="NL").signed_in(), "the Netherlands, so it looks up no"
+
+    page = ada.get(f"{ADDRESS}?country=DE").text
+    sent = send(ada, f"{ADDRESS}/placements", ADDRESS, countries="Germany", count="1")
+
+    assert reason in page
+    assert "Look up Germany" not in page
+    assert "All countries" not in page
+    assert reason in (ada.get(sent.location) if sent.location else sent).text
+    assert not site.run("SELECT id FROM jobs WHERE kind = 'countries'")

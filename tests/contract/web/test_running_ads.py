@@ -192,8 +192,9 @@ def test_a_page_says_once_what_the_second_number_is(ada):
     first, last = (day(archive_today() - timedelta(days)) for days in (59, 30))
 
     for address in (f"/domains/{LAUNCHER}", "/lists/5", FORM):
+        scope = " All countries." if address == "/lists/5" else ""
         assert texts(ada, address, ".basis") == [
-            f"The second number is the daily average from {first} to {last}."
+            f"The second number is the daily average from {first} to {last}.{scope}"
         ]
 
 
