@@ -7,11 +7,14 @@ from ppcfetch.tracking.events.kinds import ACTS, Kind
 from tests.contract.activity.rival import days
 from tests.contract.tracking.events.events_rig import SHOES
 
+pytestmark = pytest.mark.proof
+
 VIDEO = AdFormat.VIDEO
 AS_AFTER_AN_UPGRADE = "UPDATE event_queue SET news_from = NULL"
 
 
 @pytest.mark.parametrize(("day", "is_news"), [(-6, True), (-7, False)])
+@pytest.mark.quick
 def test_a_first_check_finds_the_past_and_tells_only_the_last_week(rival, day, is_news):
     rival.runs(20, days(-400, -250))
     rival.runs(4, days(-400, -200))

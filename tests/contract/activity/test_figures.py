@@ -8,6 +8,8 @@ from ppcfetch.archive.ad import AdFormat
 from tests.contract.activity.rival import days
 from tests.contract.pages_rig import rows
 
+pytestmark = pytest.mark.proof
+
 IMAGE, VIDEO = AdFormat.IMAGE, AdFormat.VIDEO
 EVENTS = "SELECT id, day, ads, act, position FROM events ORDER BY id"
 AS_AFTER_AN_UPGRADE = """
@@ -63,6 +65,7 @@ def test_a_past_day_keeps_its_count_while_the_ads_rotate(rival):
     assert counts == {25}
 
 
+@pytest.mark.quick
 def test_a_removal_is_told_in_place_of_a_fall_and_the_month_before_keeps_its_words(rival):
     rival.runs(4, days(-200))
     gone = rival.runs(10, days(-200), by="AR02") + rival.runs(20, days(-50), by="AR02")
@@ -212,7 +215,6 @@ def test_stored_acts_are_corrected_without_news(rival):
     assert figures(rival) == [(13, 6)]
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize("ads", [3, 20])
 @pytest.mark.parametrize("longer", [0, 2])
 @pytest.mark.parametrize("is_back", [False, True])

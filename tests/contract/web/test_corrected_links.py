@@ -22,6 +22,8 @@ from tests.support.routes import store_list
 from tests.support.site import ADA
 from tests.support.wordings import judge_now
 
+pytestmark = pytest.mark.proof
+
 _WITHDRAW = """
 UPDATE events SET is_withdrawn = true, is_superseded = true FROM phrases
 WHERE phrases.id = CAST(move ->> 'phrase_id' AS integer) AND text = :phrase
@@ -189,6 +191,7 @@ def test_each_claim_is_withdrawn_alone_whatever_the_words(site, is_translated):
         assert [false in words for words in corrections(site, link)] == [True]
 
 
+@pytest.mark.quick
 def test_a_move_keeps_its_payer_when_its_end_is_withdrawn(site):
     ada = store_rival(site, ("Oak Furniture", 3, 400, 0), (SALE, 2, 25, 18))
     site.run("UPDATE advertisers SET name = 'Kite Media'")
@@ -203,6 +206,7 @@ def test_a_move_keeps_its_payer_when_its_end_is_withdrawn(site):
 
 
 @pytest.mark.parametrize("look", ["trend down", "dim down", "dim"])
+@pytest.mark.quick
 def test_the_figures_that_0_9_0_has_stored_lose_their_stop_too(look):
     markup = f"""<body><li data-rests-on="{STOPPED}"><h3><bdi>Elm</bdi></h3>
       <p class="tally"><b>0</b> running ads<span class="vh">;</span>
@@ -235,6 +239,7 @@ def test_a_launch_loses_only_its_withdrawn_offer(site, false, true):
     assert corrections(site, link) == [correction.format("[…]", false)]
 
 
+@pytest.mark.quick
 def test_a_cut_in_several_wordings_loses_only_the_withdrawn_one(site):
     campaigns = [
         (f"{things} From £{price}", 2, *days)
@@ -283,6 +288,7 @@ def test_a_move_that_is_merged_when_it_is_judged_again_withdraws_nothing(site):
     assert corrections_in(ada.get(FORM).text) == []
 
 
+@pytest.mark.quick
 def test_a_misread_use_of_the_brand_is_corrected(site):
     ada = store_rival(site, ("Oak Furniture", 1, 400, 0))
     [ad] = batch("yew.example", [900], 5)

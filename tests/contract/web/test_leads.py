@@ -26,6 +26,8 @@ from tests.contract.web.test_running_ads import batch
 from tests.support.domain_page import latest_news
 from tests.support.site import ADA
 
+pytestmark = pytest.mark.proof
+
 ada, rival = test_acts.ada, test_acts.rival
 PAGE = f"/domains/{SHOES}"
 
@@ -49,6 +51,7 @@ def subjects_after_checks(site, rival, first, *later):
     [((-29, -10), ["", "listed", "leads"]), ((-28, -10), ["", "leads", "listed"])],
     ids=["tracked", "before tracking"],
 )
+@pytest.mark.quick
 def test_a_cutback_leads_one_period_and_is_not_in_that_of_its_last_ads(
     ada, rival, checks, expected
 ):
