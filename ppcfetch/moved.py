@@ -54,6 +54,8 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
     "ppcfetch.targets": "ppcfetch.domains.targets",
     "ppcfetch.walk": "ppcfetch.fetching.walk",
     # Modules of divided packages, and renamed modules.
+    "ppcfetch.tracking.lists.scope": "ppcfetch.tracking.scope",
+    "ppcfetch.verdicts.shown": "ppcfetch.tracking.news.reading.shown_payers",
     "ppcfetch.values": "ppcfetch.retired.values",
     "ppcfetch.fetching.refresh.domain_list": "ppcfetch.domains.domain_list",
     "ppcfetch.fetching.refresh.list_text": "ppcfetch.domains.list_text",
@@ -80,7 +82,7 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
     "ppcfetch.following.roles": "ppcfetch.tracking.lists.roles",
     "ppcfetch.following.rows": "ppcfetch.tracking.lists.rows",
     "ppcfetch.following.schedule": "ppcfetch.tracking.watches.schedule",
-    "ppcfetch.following.scope": "ppcfetch.tracking.lists.scope",
+    "ppcfetch.following.scope": "ppcfetch.tracking.scope",
     "ppcfetch.following.search": "ppcfetch.tracking.lists.search",
     "ppcfetch.following.share": "ppcfetch.tracking.watches.share",
     "ppcfetch.following.spending": "ppcfetch.tracking.watches.spending",

@@ -21,7 +21,7 @@ from ppcfetch.errors import MessageNotSent, MessageRefused
 from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.infrastructure.database.releases import refuse_if_outdated
 from ppcfetch.infrastructure.mail import Mail, MailboxUnavailable, render
-from ppcfetch.tracking.lists.scope import visible_to
+from ppcfetch.tracking.scope import visible_to
 from ppcfetch.words import _, duration
 
 FIRST_DELAY = timedelta(minutes=1)

@@ -13,7 +13,7 @@ from ppcfetch.errors import PpcFetchError
 from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.operations.running_releases import MAY_HAVE_OTHER_RELEASE
 from ppcfetch.tracking.events.activity import COUNTING_RULES
-from ppcfetch.tracking.lists.scope import IS_ANY_FOLLOWED
+from ppcfetch.tracking.scope import IS_ANY_FOLLOWED
 from ppcfetch.verdicts.store import MARKED_OTHER
 
 # `correct_future_times` belongs to "scheduled". It notes the time, so it runs once a minute.

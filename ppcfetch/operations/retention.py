@@ -15,7 +15,7 @@ from sqlalchemy import Engine, TextClause, text
 
 from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.reporting.evidence.kept import KEPT_PICTURES
-from ppcfetch.tracking.lists.scope import is_kept, is_wanted
+from ppcfetch.tracking.scope import is_kept, is_wanted
 from ppcfetch.tracking.suggestions.forgetting import prune_suggestions
 
 

@@ -16,7 +16,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.postgres.budget import pages_read
 from ppcfetch.retired.news import DomainNews
 from ppcfetch.retired.news import read_news as _read_news
-from ppcfetch.tracking.lists.scope import followed_by
+from ppcfetch.tracking.scope import followed_by
 from ppcfetch.tracking.watches.debts import Debts
 from ppcfetch.tracking.watches.finishing import read_last_forecast
 from ppcfetch.tracking.watches.news import read_now

@@ -7,7 +7,7 @@ from sqlalchemy import Connection, text
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.reports.links import Link
 from ppcfetch.reporting.reports.report import COMPARED
-from ppcfetch.tracking.lists.scope import listed_for
+from ppcfetch.tracking.scope import listed_for
 
 _CHOICES = text(f"""
 SELECT domain FROM ({listed_for(":user")}) listed

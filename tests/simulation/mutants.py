@@ -467,7 +467,7 @@ ppcfetch/archive/wire/rows.py
 * ads of another domain are not stored for this one (unit/archive/test_wire_rows.py)
 - if self.domain and (mismatch := _mismatch(row, self.domain)):
 + if False:
-ppcfetch/tracking/lists/scope.py
+ppcfetch/tracking/scope.py
 * a brand's guardian follows its domain (contract/tracking/over_time/test_year.py)
 - created_at, false, true FROM brand_alerts
 + created_at, false, false FROM brand_alerts

@@ -8,7 +8,7 @@ from sqlalchemy import Connection
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.reading import planned_once
-from ppcfetch.tracking.lists.scope import followed_by
+from ppcfetch.tracking.scope import followed_by
 from ppcfetch.tracking.watches.news import MAY_BE_FAILING
 
 FAILURES = 10

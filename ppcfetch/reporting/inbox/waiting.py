@@ -17,9 +17,9 @@ from ppcfetch.reporting.inbox.decisions import (
     read_suspects,
 )
 from ppcfetch.tracking.brands.companies import Suspect, read_companies, without_listed_rivals
-from ppcfetch.tracking.lists.scope import clients_of
 from ppcfetch.tracking.lists.strangers import read_chosen_payers
 from ppcfetch.tracking.lists.summary import IS_MISSING, PER_ROUND, WITH_SUMMARY, summarise
+from ppcfetch.tracking.scope import clients_of
 from ppcfetch.verdicts.store import has_verdict_sql
 
 # Those who pay for a minor part of a domain's ads come first, and of them the newest.

@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 from sqlalchemy import Connection, text
 
 from ppcfetch.reporting.messages.due_rule import QUIET_AFTER, Candidate, News
-from ppcfetch.tracking.lists.scope import alerts_of, entry_of, followed_by, listed_for
+from ppcfetch.tracking.scope import alerts_of, entry_of, followed_by, listed_for
 
 # While wordings from before an upgrade are stored, each with an earlier position, there are none.
 # A disabled account is sent nothing, but its quiet days are skipped.

@@ -1,6 +1,6 @@
 """What a subscription covers, as SQL for any statement that has a row of `subscriptions`."""
 
-from ppcfetch.tracking.lists.scope import alerts_of, followed_by
+from ppcfetch.tracking.scope import alerts_of, followed_by
 
 DOMAINS = followed_by("subscriptions.user_id", "subscriptions.list_id")
 """The domains of a subscription; a list that is no longer shared has none."""

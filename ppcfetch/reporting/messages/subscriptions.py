@@ -21,7 +21,7 @@ from ppcfetch.reporting.messages.due_facts import read_news
 from ppcfetch.reporting.messages.rhythm import Rhythm, is_time_zone, next_time
 from ppcfetch.reporting.messages.scope import DOMAINS, covers_brand
 from ppcfetch.reporting.messages.webhook import Network, Webhook, is_webhook, new_secret
-from ppcfetch.tracking.lists.scope import WANTED, visible_to
+from ppcfetch.tracking.scope import WANTED, visible_to
 from ppcfetch.words import _, number
 
 MAX_SUBSCRIPTIONS = 20

@@ -17,7 +17,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.reports.report import Brief
 from ppcfetch.tracking.brands.findings import FINDINGS, SUSPECT, Review, name_in
 from ppcfetch.tracking.events.kinds import Kind
-from ppcfetch.tracking.lists.scope import alerts_of
+from ppcfetch.tracking.scope import alerts_of
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.accounts import read_accounts
 from ppcfetch.verdicts.store import MARKED_OTHER

@@ -17,7 +17,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.rows import as_named_tuples
 from ppcfetch.reporting.reports.period import Period
 from ppcfetch.tracking.news.reading.selection import read_ads_by_key
-from ppcfetch.verdicts.shown import read_payers_of_period
+from ppcfetch.tracking.news.reading.shown_payers import read_payers_of_period
 
 _SHOWN = 3
 """Ads beside a domain's facts."""

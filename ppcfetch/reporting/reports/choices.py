@@ -23,7 +23,7 @@ from ppcfetch.reporting.reports.saved_form import (
     save_form,
     write_presets,
 )
-from ppcfetch.tracking.lists.scope import listed_for
+from ppcfetch.tracking.scope import listed_for
 from ppcfetch.verdicts.names import Likeness, brand_name, likeness
 from ppcfetch.words import plain
 

@@ -13,7 +13,7 @@ from sqlalchemy import Connection, text
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.reporting.reports.changes import Change, Changes
 from ppcfetch.reporting.reports.typed import parse_line
-from ppcfetch.tracking.lists.scope import entry_of
+from ppcfetch.tracking.scope import entry_of
 from ppcfetch.words import _
 
 MAX_NAME, MAX_WORDING = 60, 400

@@ -31,7 +31,7 @@ from ppcfetch.reporting.reports.report import Brief, not_listed, require_rivals
 from ppcfetch.reporting.reports.saved_ads import SavedAd, read_saved
 from ppcfetch.reporting.reports.stored_page import StoredPage
 from ppcfetch.reporting.reports.withdrawals import read_losses
-from ppcfetch.tracking.lists.scope import listed_for, visible_to
+from ppcfetch.tracking.scope import listed_for, visible_to
 from ppcfetch.words import _
 
 MAX_LINKS = 200

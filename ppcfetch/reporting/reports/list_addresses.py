@@ -8,7 +8,7 @@ from sqlalchemy import Engine, Row, text
 
 from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.tracking.lists.editing import log_edit, require_owner
-from ppcfetch.tracking.lists.scope import editable_by
+from ppcfetch.tracking.scope import editable_by
 
 _PAGE = 30
 

@@ -5,7 +5,7 @@ from sqlalchemy import Engine, text
 from ppcfetch.accounts.tokens import token_hash
 from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.tracking.lists.editing import log_edit, require_editor
-from ppcfetch.tracking.lists.scope import editable_by
+from ppcfetch.tracking.scope import editable_by
 
 _CREATE = text("INSERT INTO offer_links (list_id, user_id) VALUES (:list, :user)")
 _REVOKE = text("DELETE FROM offer_links WHERE list_id = :list AND user_id = :user")

@@ -19,7 +19,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.infrastructure.database.rows import as_named_tuples
 from ppcfetch.reporting.reports.period import DAY, Period
-from ppcfetch.verdicts.shown import read_payers_of_period
+from ppcfetch.tracking.news.reading.shown_payers import read_payers_of_period
 from ppcfetch.verdicts.store import read_said
 
 # The accounts that the evidence may prove to be the owner's. A marketplace has thousands of payers,

@@ -15,7 +15,7 @@ from ppcfetch.reporting.reports.edits import Edits
 from ppcfetch.reporting.reports.period import Period
 from ppcfetch.reporting.reports.saved_ads import SavedAd
 from ppcfetch.reporting.reports.typed import parse_line, parse_lines
-from ppcfetch.tracking.lists.scope import followed_by, listed_for
+from ppcfetch.tracking.scope import followed_by, listed_for
 from ppcfetch.words import _
 
 COMPARED = 200

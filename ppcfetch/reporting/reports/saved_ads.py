@@ -17,7 +17,7 @@ from ppcfetch.errors import NotAllowedNow
 from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.reporting.reports.typed import parse_lines
 from ppcfetch.tracking.lists.editing import log_edit, require_editor
-from ppcfetch.tracking.lists.scope import editable_by, listed_for
+from ppcfetch.tracking.scope import editable_by, listed_for
 from ppcfetch.words import _
 
 MAX_NOTE = 500

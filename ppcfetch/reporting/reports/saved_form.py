@@ -32,7 +32,7 @@ from ppcfetch.reporting.reports.drafts import (
 )
 from ppcfetch.reporting.reports.edits import Edits, await_hiding, domain_in, without_hidden_names
 from ppcfetch.reporting.reports.period import Period
-from ppcfetch.tracking.lists.scope import editable_by, listed_for
+from ppcfetch.tracking.scope import editable_by, listed_for
 from ppcfetch.words import _
 
 _SUBMISSIONS = 100

@@ -17,7 +17,7 @@ from ppcfetch.tracking.brands.findings import Review, count_findings
 from ppcfetch.tracking.brands.matching import parse_words, parts_of
 from ppcfetch.tracking.brands.suspects import plan_checks, searches_for
 from ppcfetch.tracking.lists.cancelling import cancel_orphans
-from ppcfetch.tracking.lists.scope import alerts_of
+from ppcfetch.tracking.scope import alerts_of
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.store import change_own_verdicts
 from ppcfetch.words import _

@@ -13,7 +13,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import is_domain_sql
 from ppcfetch.errors import NotFound
 from ppcfetch.tracking.brands.findings import FINDINGS, Quote, Review
-from ppcfetch.tracking.lists.scope import alerts_of
+from ppcfetch.tracking.scope import alerts_of
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.store import own_verdict_sql
 from ppcfetch.words import plain

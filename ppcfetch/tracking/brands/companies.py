@@ -11,7 +11,7 @@ from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.tracking.brands.findings import FINDINGS, ITS_ADS, Review
 from ppcfetch.tracking.brands.mentions import read_own_accounts
 from ppcfetch.tracking.lists.rivalries import read_rivals_of
-from ppcfetch.tracking.lists.scope import alerts_of
+from ppcfetch.tracking.scope import alerts_of
 from ppcfetch.verdicts.rule import YEAR
 
 # A namesake has the word in its name, has long advertised, and never for the brand's domain.

@@ -20,8 +20,8 @@ from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.tracking.brands.findings import Quote
 from ppcfetch.tracking.brands.mention_search import phrases_with
 from ppcfetch.tracking.lists.rivalries import VISIBLE_MENTIONS
-from ppcfetch.tracking.lists.scope import alerts_of
 from ppcfetch.tracking.news.reading.selection import Span
+from ppcfetch.tracking.scope import alerts_of
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.accounts import read_verdicts_and_owners
 from ppcfetch.verdicts.store import Key

@@ -28,10 +28,10 @@ from ppcfetch.tracking.brands.findings import (
 )
 from ppcfetch.tracking.brands.mentions import read_mentions
 from ppcfetch.tracking.events.kinds import Kind
-from ppcfetch.tracking.lists.scope import alerts_of
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.reading.feed import MOST
 from ppcfetch.tracking.news.reading.selection import Span
+from ppcfetch.tracking.scope import alerts_of
 from ppcfetch.words import _, plural
 
 

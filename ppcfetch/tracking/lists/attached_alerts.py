@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from sqlalchemy import Connection, text
 
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.tracking.lists.scope import editable_by
+from ppcfetch.tracking.scope import editable_by
 
 _ALERTS = text(f"""
 SELECT brand_alerts.id, domain, user_id = :user AS is_own, users.email,

@@ -7,7 +7,7 @@ from sqlalchemy import Engine, text
 from ppcfetch.fetching.refresh.postgres.ends import KINDS
 from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.queue.postgres.kinds import cancel
-from ppcfetch.tracking.lists.scope import is_wanted
+from ppcfetch.tracking.scope import is_wanted
 
 BATCH = 500
 """Checks that are cancelled in one transaction."""

@@ -6,7 +6,7 @@ from sqlalchemy import Connection, Row, text
 
 from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.infrastructure.audit import Action, OperatorAction, note
-from ppcfetch.tracking.lists.scope import editable_by, visible_to
+from ppcfetch.tracking.scope import editable_by, visible_to
 from ppcfetch.words import _
 
 _LOCK = text(f"""

@@ -6,7 +6,7 @@ from typing import Any
 from sqlalchemy import Connection, Row
 
 from ppcfetch.infrastructure.database.reading import planned_once
-from ppcfetch.tracking.lists.scope import editable_by, visible_to
+from ppcfetch.tracking.scope import editable_by, visible_to
 
 _FOLLOWED = f"""
 FROM ({visible_to(":viewer")}) seen JOIN list_domains ON list_id = seen.id

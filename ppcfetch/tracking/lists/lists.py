@@ -16,8 +16,8 @@ from ppcfetch.tracking.lists.cancelling import cancel_list, cancel_orphans
 from ppcfetch.tracking.lists.editing import log_edit, require_editor, require_owner
 from ppcfetch.tracking.lists.rivalries import SHOW_MENTIONS
 from ppcfetch.tracking.lists.roles import SET_WATCH_ROLE, Role
-from ppcfetch.tracking.lists.scope import editable_by, visible_to
 from ppcfetch.tracking.lists.team import end_access_to, is_member
+from ppcfetch.tracking.scope import editable_by, visible_to
 from ppcfetch.words import _, number
 
 MAX_DOMAINS = 10_000

@@ -6,7 +6,7 @@ from collections.abc import Collection, Mapping, Sequence
 from sqlalchemy import Connection, text
 
 from ppcfetch.infrastructure.database.reading import planned_once
-from ppcfetch.tracking.lists.scope import editable_by
+from ppcfetch.tracking.scope import editable_by
 
 MAX_SOUGHT_CLIENTS = 50
 """Of one list, in the order of their adding: a rival's ads are searched for so many names."""

@@ -9,9 +9,9 @@ from sqlalchemy import Connection, text
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.tracking.events.kinds import Kind
-from ppcfetch.tracking.lists.scope import editable_by, in_inbox_of, rivals_of
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.rows.ranking import is_routine, with_clients
+from ppcfetch.tracking.scope import editable_by, in_inbox_of, rivals_of
 
 _ROLES = text("""
 SELECT domain, is_rival FROM list_domains WHERE list_id = :list ORDER BY is_rival, domain

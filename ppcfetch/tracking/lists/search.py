@@ -6,7 +6,7 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.catalogue.search.query import LIST, SearchWords
 from ppcfetch.catalogue.search.results import Results, look_up_words
-from ppcfetch.tracking.lists.scope import visible_to
+from ppcfetch.tracking.scope import visible_to
 from ppcfetch.words import _
 
 # Of lists with the same name, the person's own is meant, or else the team's.

@@ -6,7 +6,7 @@ for somebody. Disabling an account detaches its alerts, which no longer search.
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.tracking.lists.scope import editable_by, visible_to
+from ppcfetch.tracking.scope import editable_by, visible_to
 from ppcfetch.verdicts.team import is_in_team
 
 _IS_MEMBER = text(f"SELECT {is_in_team(':user')}")

@@ -22,7 +22,7 @@ from ppcfetch.fetching.refresh.postgres.fetches import FETCH_COLUMNS, fetch_of
 from ppcfetch.fetching.refresh.postgres.spending import read_sizes
 from ppcfetch.fetching.refresh.price import price_check, with_margin
 from ppcfetch.infrastructure.database.reading import planned_once
-from ppcfetch.tracking.lists.scope import WANTED
+from ppcfetch.tracking.scope import WANTED
 from ppcfetch.words import _, plural
 
 MAX_QUOTED = 200

@@ -13,7 +13,7 @@ from math import inf
 from sqlalchemy import Connection, text
 
 from ppcfetch.fetching.refresh.fetch import IN_THE_FUTURE
-from ppcfetch.tracking.lists.scope import WANTED
+from ppcfetch.tracking.scope import WANTED
 from ppcfetch.tracking.watches.due import DAY
 from ppcfetch.tracking.watches.share import Due, divide, store_stretches, stretches
 

@@ -10,7 +10,7 @@ from sqlalchemy import Connection, text
 from ppcfetch.archive.postgres.quota import Quota
 from ppcfetch.archive.sources import SOURCES
 from ppcfetch.archive.sources.source import Feature
-from ppcfetch.tracking.lists.scope import WANTED
+from ppcfetch.tracking.scope import WANTED
 from ppcfetch.tracking.watches.domain_shares import Demand
 from ppcfetch.tracking.watches.due import MEAN_SPREAD
 

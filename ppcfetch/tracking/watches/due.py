@@ -22,7 +22,7 @@ from ppcfetch.errors import WaitReason
 from ppcfetch.fetching.refresh.fetch import IN_THE_FUTURE
 from ppcfetch.fetching.refresh.postgres.spending import LIMIT_CODES, read_allowance
 from ppcfetch.infrastructure.database.reading import planned_once
-from ppcfetch.tracking.lists.scope import WANTED
+from ppcfetch.tracking.scope import WANTED
 from ppcfetch.words import _, duration, plural
 
 DAY = timedelta(days=1)

@@ -20,7 +20,7 @@ from ppcfetch.fetching.refresh.postgres.budget import checks_left
 from ppcfetch.fetching.refresh.postgres.hold import read_any_pause
 from ppcfetch.fetching.refresh.postgres.spending import PAYER_LIMITS, read_allowance
 from ppcfetch.pool import Pool
-from ppcfetch.tracking.lists.scope import WANTED
+from ppcfetch.tracking.scope import WANTED
 from ppcfetch.tracking.watches.lateness import Concern, WatchNotice
 from ppcfetch.tracking.watches.share import watch_key
 from ppcfetch.tracking.watches.standstills import read_standstills

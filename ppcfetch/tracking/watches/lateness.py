@@ -19,7 +19,7 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.reading import planned_once
-from ppcfetch.tracking.lists.scope import PROMISED
+from ppcfetch.tracking.scope import PROMISED
 from ppcfetch.tracking.watches.due import stretch_of
 
 _STANDING = f"""

@@ -14,7 +14,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import WalkScope
 from ppcfetch.fetching.refresh.postgres.spending import read_sizes
 from ppcfetch.fetching.refresh.price import Size, price_check
-from ppcfetch.tracking.lists.scope import WANTED
+from ppcfetch.tracking.scope import WANTED
 from ppcfetch.tracking.watches.demands import read_demands, read_domain_demands
 from ppcfetch.tracking.watches.domain_shares import Demand, DomainShares
 from ppcfetch.tracking.watches.due import DAY, MEAN_SPREAD

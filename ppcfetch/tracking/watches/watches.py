@@ -19,7 +19,7 @@ from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.infrastructure.database.places import count_alone
 from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.tracking.lists.roles import SET_WATCH_ROLE, Role
-from ppcfetch.tracking.lists.scope import WANTED, WATCHED
+from ppcfetch.tracking.scope import WANTED, WATCHED
 from ppcfetch.tracking.watches.consent import agree_to_first_checks, note_questions
 from ppcfetch.tracking.watches.debts import Debts, note_stretch
 from ppcfetch.tracking.watches.due import DUE_TIMES

@@ -12,7 +12,7 @@ from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.days import archive_today
 from ppcfetch.infrastructure.audit import Action, OperatorAction
 from ppcfetch.tracking.events.kinds import Kind
-from ppcfetch.tracking.lists.scope import alerts_of
+from ppcfetch.tracking.scope import alerts_of
 from tests.contract.web.test_inbox import key_of, page_of, words
 from tests.support.site import ADA, ADDRESS, BOB, DOMAIN, NOW, OPERATOR, a_fetch, an_ad, send
 from tests.support.stored_events import store_event

@@ -8,7 +8,7 @@ from bs4 import BeautifulSoup
 from ppcfetch.days import archive_day
 from ppcfetch.reporting.reports.report import RIVALS
 from ppcfetch.tracking.events.activity import count_queued
-from ppcfetch.verdicts.shown import read_payers_of_moves, read_payers_of_period
+from ppcfetch.tracking.news.reading.shown_payers import read_payers_of_moves, read_payers_of_period
 from tests.contract.pages_rig import ad, fetched
 from tests.contract.web.test_competitor_report import (
     FORM,

@@ -8,6 +8,7 @@ from tests.support.source import ROOT
 
 OWNERS = {
     "lists|list_domains|list_watches|watches|watched_domains|visits": {
+        "ppcfetch/tracking",  # scope.py
         "ppcfetch/tracking/lists",
         "ppcfetch/tracking/watches",
     },

@@ -20,6 +20,7 @@ from ppcfetch.tracking.events.kinds import OPENED
 from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.reading.act_reading import read_stop_days
 from ppcfetch.tracking.news.reading.selection import read_events_by_id
+from ppcfetch.tracking.news.reading.shown_payers import read_payers_of_moves
 from ppcfetch.tracking.news.rows.act_rows import ActWindow, window_of
 from ppcfetch.tracking.news.rows.move_rows import biggest_first
 from ppcfetch.tracking.phrases.moves import (
@@ -32,7 +33,6 @@ from ppcfetch.tracking.phrases.moves import (
     UNDIRECTED,
 )
 from ppcfetch.verdicts.accounts import read_verdicts_and_owners
-from ppcfetch.verdicts.shown import read_payers_of_moves
 
 # An end is stored under the day on which it became known, and belongs to the day last shown.
 _IN_PERIOD = f"""

@@ -32,12 +32,12 @@ from ppcfetch.tracking.news.reading.act_reading import (
 )
 from ppcfetch.tracking.news.reading.message_quotes import read_message_quotes
 from ppcfetch.tracking.news.reading.restored_prices import with_restored_prices
+from ppcfetch.tracking.news.reading.shown_payers import ShownPayer, read_payers_of_moves
 from ppcfetch.tracking.phrases.moves import Move
 from ppcfetch.tracking.phrases.phrase import Phrase
 from ppcfetch.tracking.phrases.postgres.phrase_store import read_phrases_by_key
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.accounts import read_verdicts_and_owners
-from ppcfetch.verdicts.shown import ShownPayer, read_payers_of_moves
 from ppcfetch.verdicts.store import MARKED_OTHER, Key, seen_verdicts
 
 REPORTED = frozenset(Kind) - {Kind.TRACKING_BEGAN, Kind.BRAND}

@@ -15,7 +15,7 @@ from ppcfetch.days import ACTIVE, LAG
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.infrastructure.database.rows import as_named_tuples
-from ppcfetch.tracking.lists.scope import clients_of, listed_for, rivals_of
+from ppcfetch.tracking.scope import clients_of, listed_for, rivals_of
 from ppcfetch.verdicts.accounts import read_records, read_verdicts_and_owners
 from ppcfetch.verdicts.names import Likeness, likeness
 from ppcfetch.verdicts.rule import LARGE, Account, Part, Record, Verdict, advertises_for_owner
