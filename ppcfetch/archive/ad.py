@@ -1,11 +1,6 @@
 """What the archive says about ads, in our own terms.
 
-To add a field of an ad, search for `days_shown` and follow it. After the migration, add the field
-to `Ad` and parse it in `wire`. Merge and compare it in `walk.page_changes`, save it in
-`walk.postgres.page_write`, and add it to `mirror_ads` in deploy/partitions/1-prepare.sql. Read it
-in `catalogue.ads`, and show it in the templates and `cli.archive`. Make the emulator send it, and
-run `python -m fixtures.emulator.recording fixtures/answers`. Give it a value in the test builders,
-and test a known ad in which only this field changes.
+CONTRIBUTING.md has the steps for adding a field of an ad.
 """
 
 from dataclasses import dataclass, field
