@@ -1,10 +1,12 @@
 """Which workers are dead, or cut off from the database, for every command and page that says so.
 
 A worker with jobs is judged by the rule of recovery (`queue.liveness`). An idle one leaves no sign
-of life and reconnects only at its next poll, so it must also have missed a heartbeat.
+of life and reconnects only at its next poll, so it must also have missed a heartbeat. So must one
+that has been cut off from the database for so long that it has given up its jobs.
 """
 
 from dataclasses import dataclass
+from datetime import timedelta
 from typing import Any
 
 from sqlalchemy import Engine, text
@@ -21,6 +23,7 @@ SILENT_AFTER_LEASES = 0.4
 _WITH_LOCKS = text("""
 SELECT consumer, process, lease, process_key, server_started_at, seen_at,
     expires_at <= clock_timestamp() AS is_overdue,
+    clock_timestamp() - greatest(expires_at, seen_at + lease) AS missing_for,
     process_key IN (
         SELECT process_key FROM jobs WHERE state = 'running' AND admitted AND process_fence = fence
     ) OR EXISTS (
@@ -50,11 +53,13 @@ def read_liveness(engine: Engine, inspector: RedisInspector) -> Liveness:
     without_sign = find_dead([row.process_key for row in absent], inspector.signs_of_life)
     dead, cut_off = set(), set()
     for row in absent:
-        is_silent = row.is_overdue
+        is_silent, owes_sign = row.is_overdue, row.was_busy
         if row.lease and row.consumer in expiries:
-            is_silent = row.lease - expiries[row.consumer] > row.lease * SILENT_AFTER_LEASES
+            heartbeat_age = max(row.lease - expiries[row.consumer], timedelta(0))
+            is_silent = heartbeat_age > row.lease * SILENT_AFTER_LEASES
+            owes_sign = row.was_busy and heartbeat_age >= row.missing_for
         worker = row.consumer, row.process.rpartition(" ")[0]
-        if row.process_key in without_sign and (row.was_busy or is_silent):
+        if row.process_key in without_sign and (owes_sign or is_silent):
             dead.add(worker)
         elif (row.was_busy or row.is_overdue) and not is_silent:
             cut_off.add(worker)

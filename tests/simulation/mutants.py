@@ -92,7 +92,9 @@ ppcfetch/operations/alarms/queue.py
 -  HAVING count(*) > 1
 ppcfetch/operations/worker_liveness.py
 * an idle worker needs no sign of life (contract/operations/test_worker_liveness.py)
--  and (row.was_busy or is_silent)
+-  and (owes_sign or is_silent)
+* a worker that gave up its jobs needs no sign of life (contract/operations/test_worker_liveness.py)
+-  and heartbeat_age >= row.missing_for
 ppcfetch/queue/redis/signs_of_life.py
 * a full Redis misses no sign of life (contract/operations/test_worker_liveness.py)
 - self._client.set(self._keys.probe, 1, px=1)

@@ -64,6 +64,20 @@ def test_a_worker_with_a_sign_of_life_is_only_cut_off(commands, worker, signs):
         assert "cut off from the database" in commands.run(*command).stdout
 
 
+def test_a_worker_that_is_cut_off_for_longer_than_its_leases_lives_by_its_heartbeat(
+    commands, worker
+):
+    """The worker has given up its job, and so leaves no sign of life."""
+    worker.lease(commands.database.queued())
+    worker.die()
+    commands.database.run("UPDATE workers SET expires_at = seen_at, lease = interval '1 ms'")
+    before = state(commands)
+
+    commands.redis.rest.delete(Keys().consumer(worker.holder.consumer))
+
+    assert (before, state(commands)) == (("busy", True, 1), ("gone", False, 0))
+
+
 def test_an_idle_worker_without_sessions_is_dead_once_it_has_missed_its_poll(commands, worker):
     worker.die()
     before = state(commands)
