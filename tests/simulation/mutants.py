@@ -682,8 +682,8 @@ ppcfetch/infrastructure/database/restored.py
 + 1000000000
 ppcfetch/fetching/refresh/postgres/hold.py
 * restore: a drill holds all jobs (contract/operations/test_drill.py)
-- AdKind.of(self._source) and not origin.drill
-+ AdKind.of(self._source)
+- origin.accepts(self._source) and not origin.drill
++ origin.accepts(self._source)
 ppcfetch/accounts/account_mail.py
 * restore: a drill sends no mail about accounts (contract/operations/test_drill.py)
 - WHERE name = 'drill'
