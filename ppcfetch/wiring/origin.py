@@ -5,8 +5,8 @@ from collections.abc import Callable, Iterator
 import structlog
 
 from ppcfetch.archive.client import ArchiveClient
-from ppcfetch.archive.postgres.country import read_only_country
-from ppcfetch.archive.postgres.origin import Origin, note_source, read_origin
+from ppcfetch.archive.postgres.country import choose_country, read_only_country
+from ppcfetch.archive.postgres.origin import AdKind, Origin, note_source, read_kind, read_origin
 from ppcfetch.archive.sources.source import Source
 from ppcfetch.fetching.refresh.postgres.hold import GuardedPauses, ReleasePauses
 from ppcfetch.infrastructure.clock import Clock
@@ -17,8 +17,16 @@ from ppcfetch.queue.worker_ports import Handler, Run, until_answered
 
 
 def start_with(database: Engine, source: Source) -> Origin:
-    """Note the source, and forget what was verified of another. Raises: DatabaseUnavailable."""
+    """Note the source, and forget what was verified of another. Raises: DatabaseUnavailable.
+
+    A database without a country and without a check takes the source's country. That happens only
+    at a start, or a running worker would undo a later choice of all countries in setup.
+    """
     with translated(), database.begin() as connection:
+        if source.only_country and not (
+            source.is_invented and read_kind(connection) is AdKind.REAL
+        ):
+            choose_country(connection, source.only_country, replaces=False)
         before = read_origin(connection).source
         if source.is_billed if before is None else before.name != source.name:
             forget_verification(connection)

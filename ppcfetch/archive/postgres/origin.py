@@ -15,7 +15,6 @@ import msgspec
 from sqlalchemy import Connection, text
 
 from ppcfetch.archive.only_country import country_phrase
-from ppcfetch.archive.postgres.country import choose_country
 from ppcfetch.archive.sources.source import Source
 from ppcfetch.errors import ConfigurationError
 from ppcfetch.infrastructure.database.restored import RestoreNotice
@@ -195,13 +194,8 @@ def is_demo_in_use(connection: Connection) -> bool:
 
 
 def note_source(connection: Connection, source: Source) -> Origin:
-    """Store the source of a start, whose kind unclear data takes, and return the result.
-
-    A database without a country and without a check also takes the source's country.
-    """
+    """Store the source of a start, whose kind unclear data takes, and return the result."""
     kind = AdKind.of(source)
-    if source.only_country and (kind is AdKind.REAL or read_kind(connection) is not AdKind.REAL):
-        choose_country(connection, source.only_country, replaces=False)
     connection.execute(_SETTLE_KIND, {"kind": str(read_kind(connection) or kind)})
     if kind is AdKind.INVENTED:
         connection.execute(_NOTE_DEMO_WORKERS)

@@ -1,10 +1,12 @@
 """Which kind of ads a database takes at its first start, and keeps."""
 
 from contextlib import closing
+from dataclasses import replace
 from datetime import timedelta
 
 import pytest
 
+from ppcfetch.archive.postgres.country import choose_country
 from ppcfetch.archive.postgres.origin import AdKind, read_origin
 from ppcfetch.archive.sources import EMULATOR, GOOGLE, SERPAPI
 from ppcfetch.archive.verify import Check
@@ -87,3 +89,15 @@ def test_a_verification_lasts_until_the_source_changes(postgres):
     store_verification(postgres.engine, [Check("order", "", "", "", holds=False, breaks="")])
 
     assert [is_kept_by(one) for one in (GOOGLE, GOOGLE, SERPAPI)] == [True, True, False]
+
+
+def test_a_running_worker_does_not_undo_a_return_to_all_countries(postgres):
+    british = replace(GOOGLE, only_country="GB")
+    assert start_with(postgres.engine, british).only_country == "GB"
+    with postgres.engine.begin() as connection:
+        choose_country(connection, None, replaces=True)
+
+    hold = GuardedPauses(postgres.engine, british).pause_of(Pool.BULK)
+
+    assert start_with(postgres.engine, GOOGLE).only_country is None
+    assert "This database is for all countries" in hold.reason
