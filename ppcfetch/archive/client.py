@@ -10,7 +10,7 @@ from typing import Self
 from urllib.parse import urlsplit
 
 from ppcfetch.archive.ad import Advertiser, ArchivePage, Query, TotalRange
-from ppcfetch.archive.control_query import Control
+from ppcfetch.archive.control_query import Control, ControlHistory
 from ppcfetch.archive.details import AdDetails
 from ppcfetch.archive.egress import DIRECT, Proxy
 from ppcfetch.archive.only_country import why_no_look_up
@@ -67,6 +67,7 @@ class ArchiveClient:
         clock: Clock | None = None,
         rest_after_change: timedelta | None = None,
         only_country: str | None = None,
+        control_history: ControlHistory | None = None,
     ) -> None:
         """Prepare an egress for each proxy, or a direct one if there are none.
 
@@ -80,6 +81,7 @@ class ArchiveClient:
                 If it fails as well, the domain is not to blame: the archive counts as unavailable
                 for this long.
             only_country: the ISO code that every search for ads carries.
+            control_history: what other clients know of the control domain in that country.
         """
         self.only_country = only_country
         self._address = checked_address(address)
@@ -87,7 +89,7 @@ class ArchiveClient:
             proxy.name if proxy else DIRECT: Route(
                 proxy.name if proxy else DIRECT,
                 connect(proxy),
-                Control(control, control_memory, clock),
+                Control(control, control_memory, clock, control_history),
             )
             for proxy in proxies or (None,)
         }

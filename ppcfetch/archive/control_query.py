@@ -4,6 +4,7 @@ import threading
 import time
 from collections.abc import Callable
 from datetime import timedelta
+from typing import Protocol
 
 from ppcfetch.archive.ad import ArchivePage, Query
 from ppcfetch.archive.only_country import country_phrase
@@ -14,6 +15,16 @@ from ppcfetch.infrastructure.clock import Clock, SystemClock
 
 Search = Callable[[Query, float], ArchivePage]
 """Requests the first page of a query before a time of the monotonic clock."""
+
+
+class ControlHistory(Protocol):
+    """The pairs of a control domain and a country for which ads were found. A set will do."""
+
+    def add(self, found: tuple[DomainName, str], /) -> None:
+        """Note that the domain has ads in the country."""
+
+    def __contains__(self, found: tuple[DomainName, str], /) -> bool:
+        """Return whether the domain has had ads in the country."""
 
 
 class Control:
@@ -28,10 +39,16 @@ class Control:
     domain that does not advertise there.
     """
 
-    def __init__(self, domain: DomainName, memory: timedelta, clock: Clock | None = None) -> None:
+    def __init__(
+        self,
+        domain: DomainName,
+        memory: timedelta,
+        clock: Clock | None = None,
+        history: ControlHistory | None = None,
+    ) -> None:
         self._clock = clock or SystemClock()
         self._domain = domain
-        self._has_had_ads = False
+        self._history: ControlHistory = set() if history is None else history
         self._memory = memory.total_seconds()
         self._good_until = 0.0
         self._lock = threading.Lock()
@@ -50,14 +67,16 @@ class Control:
                 return
             domain = self._domain
             if not self._has_ads(search, by, country):
-                if country and not self._has_had_ads and self._has_ads(search, by, None):
+                is_unproven = country and (domain, country) not in self._history
+                if is_unproven and self._has_ads(search, by, None):
                     raise ControlHasNoAds(
                         f"the control domain {domain} has no ads that were shown in"
                         f" {country_phrase(country)}, so an empty answer cannot be confirmed"
                         " (PPCFETCH_ARCHIVE_CONTROL_DOMAIN)"
                     )
                 raise ArchiveBlocked(f"the archive answers nothing, not even for {domain}")
-            self._has_had_ads = True
+            if country:
+                self._history.add((domain, country))
             self.remember()
         finally:
             self._lock.release()

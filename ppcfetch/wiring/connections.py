@@ -6,6 +6,7 @@ from datetime import timedelta
 from functools import partial
 
 from ppcfetch.archive.client import ArchiveClient
+from ppcfetch.archive.control_query import ControlHistory
 from ppcfetch.archive.egress import Proxy
 from ppcfetch.archive.rate_limit.polite import PoliteRateLimiter
 from ppcfetch.archive.sources.client import Pay
@@ -73,7 +74,7 @@ def open_redis(stack: ExitStack, url: str, *, patience: timedelta) -> Connection
     return clients
 
 
-def open_client(
+def open_client(  # noqa: PLR0913 - half of them are named
     stack: ExitStack,
     settings: Settings,
     archive: str,
@@ -82,6 +83,7 @@ def open_client(
     connect: Callable[[Proxy | None], Transport] = Transport,
     clock: Clock | None = None,
     pay: Pay | None = None,
+    control_history: ControlHistory | None = None,
 ) -> ArchiveClient:
     """Return a client of the chosen source at an address; for a provider, a `ProviderClient`.
 
@@ -94,6 +96,7 @@ def open_client(
         _client_for(settings, archive, pay),
         proxies=settings.ways,
         control=control,
+        control_history=control_history,
         only_country=settings.only_country,
         connect=connect,
         clock=clock,

@@ -10,6 +10,7 @@ from ppcfetch.archive.ad import PreviewKind
 from ppcfetch.archive.egress import Proxy
 from ppcfetch.archive.only_country import allowed_placements
 from ppcfetch.archive.pace import Lane
+from ppcfetch.archive.postgres.control_history import PostgresControlHistory
 from ppcfetch.archive.postgres.failing_hosts import HostFailures
 from ppcfetch.archive.preview.client import PreviewClient
 from ppcfetch.archive.sources.source import Feature
@@ -147,6 +148,7 @@ def all_kinds(tools: Tools) -> Mapping[str, Handler]:
         connect=tools.connect,
         clock=tools.clock,
         pay=meter.pay if meter else None,
+        control_history=PostgresControlHistory(tools.database),
     )
     tools.stopping.callback(archive.hurry)
     finish = partial(

@@ -7,6 +7,7 @@ import pytest
 from fixtures.emulator.behaviour import Behaviour
 from ppcfetch.archive.ad import Query
 from ppcfetch.archive.advice import Advice, advice_for
+from ppcfetch.archive.postgres.control_history import PostgresControlHistory
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import ArchiveBlocked, ArchiveUnavailable, ControlHasNoAds, NotOffered
 from tests.support.archives.emulated import running_emulator
@@ -62,6 +63,21 @@ def test_a_country_that_falls_silent_is_an_outage(server, source):
         server.calls.behave("searches", Behaviour(fault="empty_region"))
         with pytest.raises((ArchiveBlocked, ArchiveUnavailable)):
             client.page(Query(BRAND, expects_ads=True), None)
+
+
+def test_a_restart_does_not_blame_a_silent_country_on_a_proven_control_domain(server, postgres):
+    def search_after_start(**options):
+        options |= {"control_history": PostgresControlHistory(postgres.engine)}
+        with client_of("serpapi", server.url, only_country="NZ", **options) as client:
+            return client.page(Query(AMERICAN), None)
+
+    assert not search_after_start().ads
+    server.calls.behave("searches", Behaviour(fault="empty_region"))
+
+    with pytest.raises(ArchiveUnavailable):
+        search_after_start()
+    with pytest.raises(ControlHasNoAds):
+        search_after_start(control=AMERICAN)
 
 
 def test_a_silent_block_is_not_blamed_on_the_control_domain(server):
