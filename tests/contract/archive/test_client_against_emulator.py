@@ -69,6 +69,7 @@ GOES_ON = {
 }
 """Faults after which a page can be read, its warning, and which of its ads are left."""
 UNNOTICED = {
+    "empty_region",
     "ignored_page_size", "ignored_region", "opaque_cursor", "wrong_total", "missing_dates",
     "missing_names", "repeat_cursor", "utc_days", "damaged_overlay", "moved_bundles", "stray_row",
     "stray_last_row", "floor_dates", "late_ads", "political", "ignored_platform",
