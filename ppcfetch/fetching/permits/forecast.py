@@ -130,7 +130,7 @@ def read_forecast(connection: Connection, job_id: int) -> Forecast | None:
     began = min(one.due_at.timestamp() for one in line.jobs.values())
     passed = max(line.now - max(line.turns.last, began), 0)
     # Background work continues only when the bucket has a burst for look-ups again.
-    is_drained = line.turns.since_background or any(map(_is_urgent, line.claims))
+    is_drained = line.turns.used_reserve or any(map(_is_urgent, line.claims))
     refill = round(plan.reserve * len(plan.egresses)) if is_drained else 0
 
     def until(requests: int) -> tuple[int, timedelta]:

@@ -85,6 +85,8 @@ class Turns:
     """By person, the times of the last few first requests."""
     since_background: int = 0
     last: float = _NEVER
+    used_reserve: bool = False
+    """Whether the last permit could come out of the burst that is kept for look-ups."""
 
     def next(self, claims: Collection[Claim], now: float) -> Claim:
         """Return the claim that gets the next permit."""
@@ -135,6 +137,7 @@ class Turns:
         if urgency is Urgency.FIRST:
             firsts = [*self.firsts.get(claim.person, ()), now]
             self.firsts[claim.person] = firsts[-FIRSTS_A_MINUTE:]
+        self.used_reserve = self.bucket_for(claim) is Pool.INTERACTIVE
         self.since_background = 0 if urgency is Urgency.BACKGROUND else self.since_background + 1
 
     def forget_idle(self, claims: Collection[Claim]) -> None:

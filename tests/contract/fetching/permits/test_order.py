@@ -114,6 +114,18 @@ def test_a_long_look_up_becomes_background_work_after_its_pages_and_not_its_seco
     assert [pools[pages] for pages in (7, 8, 9)] == ["interactive", "bulk", "bulk"]
 
 
+def test_the_estimate_of_a_long_look_up_includes_the_wait_for_the_reserve(open_site):
+    long = Ask(0, 2, "look-up", "long.example", 2450)
+    site = open_site(Mix([long])).start()
+    site.run(lambda: site.postgres.run(f"{IN_LINE} AND pages = 21"), limit=600)
+    expected = site.now + site.forecasts()[long].next.total_seconds()
+
+    site.finish()
+
+    assert site.served[long][21] - site.served[long][20] > 20
+    assert site.served[long][21] == pytest.approx(expected, abs=5)
+
+
 def test_a_huge_domain_lets_the_rest_of_its_list_go_first_after_a_minute(open_site):
     huge, small = Ask(0, 2, "list", "a.example", HUGE), Ask(0, 2, "list", "b.example", 40)
 
