@@ -94,7 +94,7 @@ def _facts(found: Overview) -> Mapping[str, object]:
     names = services().catalogue.read(read_brand_names, some.domains)
     rivals = {domain: facts for domain, facts in shown.items() if domain in roles.rivals}
     changed = {domain: facts for domain, facts in shown.items() if facts.difference}
-    among = changed if changed and changed.keys().isdisjoint(rivals) else rivals
+    among = {domain: rivals[domain] for domain in changed if domain in rivals} or changed or rivals
     is_told = not found.opening and (some.page == 1 or changed)
     standout = tell_standout(among, names) if is_told else None
     return {

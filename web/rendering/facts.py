@@ -182,16 +182,17 @@ def tell_standout(
 ) -> tuple[DomainName, str] | None:
     """Return a rival and its figures as a sentence, for a page that no row leads.
 
-    The rival is the one with the biggest difference, arrows first, or else with the most ads.
+    The rival is the one with the biggest difference under an arrow, or else with the most ads.
     """
 
-    def prominence(domain: DomainName) -> tuple[bool, float, float]:
-        shown = rivals[domain]
-        return bool(shown.direction), shown.difference, shown.facts.numbers.ads or 0
+    def prominence(domain: DomainName) -> tuple[float, float]:
+        numbers = rivals[domain].facts.numbers
+        ads = numbers.ads or 0
+        return numbers.direction * (ads - (numbers.before or 0)), ads
 
     current = (domain for domain, shown in rivals.items() if not shown.facts.is_outdated)
     domain = max(current, key=prominence, default=None)
-    if domain is None or not any(prominence(domain)):
+    if domain is None or not (any(prominence(domain)) or rivals[domain].difference):
         return None
     shown, name = rivals[domain], isolate(names.get(domain.name) or domain.unicode)
     sentence = _("{} had {}.") if shown.dated else _("{} has {}.")

@@ -79,11 +79,15 @@ def with_running_ads(
 def read_differences(
     connection: Connection, subscription_id: int, today: date, without: Collection[DomainName] = ()
 ) -> Iterator[tuple[float, str]]:
-    """Yield the size of the difference and the name of each domain whose numbers differ much."""
+    """Yield the size of the difference and the name of each domain whose numbers differ much.
+
+    A fall by removal has size 0, so that one removal does not head the e-mails of two months.
+    """
     followed = map(DomainName, connection.scalars(_DOMAINS, {"id": subscription_id}))
     for name, activity in read_each_activity(connection, [*{*followed}.difference(without)]):
-        if size := measure_difference(activity, _compare(activity, today)):
-            yield size, name
+        numbers = _compare(activity, today)
+        if size := measure_difference(activity, numbers):
+            yield 0 if numbers.is_fall_by_removal else size, name
 
 
 def with_biggest_difference(
