@@ -519,11 +519,19 @@ ppcfetch/reporting/reports/corrections.py
 * a link's correction does not name an unticked stop (contract/web/test_corrected_links.py)
 - if not is_told:
 + if False:
+ppcfetch/reporting/reports/clause_cuts.py
+* a link keeps the other wordings of a withdrawn cut (contract/web/test_corrected_links.py)
+- "data-shared" not in part.attrib
++ True
+ppcfetch/activity/revision.py
+* activity: late ads that have ended only move a fall (unit/activity/test_revision.py)
+- if moved := _move(total, fall):
++ if moved := None:
 ppcfetch/reporting/reports/page_cuts.py
-* a link keeps the launch of a withdrawn offer (contract/web/test_corrected_links.py)
+* a link keeps the launch of a withdrawn offer (unit/reporting/test_page_cuts.py)
 - return not any(claim.withdrawn_on for claim in acts)
 + return False
-* no ad or figure in a link repeats a withdrawn claim (contract/web/test_corrected_links.py)
+* no ad or figure in a link repeats a withdrawn claim (unit/reporting/test_page_cuts.py)
 - _cut_repeats(part, claim, claims)
 + pass
 migrations/versions/0072_corrected_links.sql
