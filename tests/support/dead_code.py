@@ -14,7 +14,7 @@ LIVING = ("ppcfetch", "web", "workers", "migrations", "docs")
 REGISTERED = (*("@blueprint.*", "@app.*", "@*.command", "@*.group", "@*validator"),)
 """Decorators that hand a function to a library."""
 CALLED_BY_LIBRARIES = (
-    *("upgrade", "_missing_", "__getattr__"),  # Alembic, enum, imports
+    *("upgrade", "_missing_", "__getattr__", "__contains__"),  # Alembic, enum, Python
     *("list_commands", "get_command", "format_commands"),  # Click
     *("recreate", "_do_get", "_do_return_conn"),  # SQLAlchemy
     *("raw_auth", "_get_socket"),  # httpx, smtplib
