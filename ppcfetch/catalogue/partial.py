@@ -21,7 +21,7 @@ _OF_ALL = text(_PARTLY_READ.format(is_domain_sql("domain")))
 
 
 @dataclass(frozen=True, slots=True)
-class PartlyRead:
+class _PartlyRead:
     """A target without a complete check, or whose latest check has stopped at its ceiling."""
 
     target: DomainName
@@ -38,8 +38,8 @@ class PartlyRead:
 
 def read_partly_read(
     connection: Connection, targets: Sequence[DomainName] | None
-) -> Sequence[PartlyRead]:
+) -> Sequence[_PartlyRead]:
     """Return which of some targets, or with None of all domains, were only partly read."""
     names = [target.name for target in targets or ()]
     rows = connection.execute(_OF_ALL if targets is None else _OF_NAMED, {"domains": names})
-    return [PartlyRead(DomainName(row.domain), row.ads, row.was_complete) for row in rows]
+    return [_PartlyRead(DomainName(row.domain), row.ads, row.was_complete) for row in rows]
