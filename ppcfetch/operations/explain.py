@@ -393,7 +393,7 @@ def _while_leased(it: Situation) -> Iterator[Reason]:
     if it.is_holder_dead:
         yield from _obstacles(it)
         end = moment(it.beat + limits.lease)
-        then = f"another worker continues, at the latest when its lease expires at {end}"
+        then = f"its lease ends by {end}; a free worker then continues, one suspect job at a time"
         yield f"the worker {it.job.holder} is dead, or cut off from both servers", then
         return
     if it.is_holder_cut_off:
