@@ -1,6 +1,7 @@
 """What a start does about its source: the database learns which it is, or refuses it."""
 
 from collections.abc import Callable, Iterator
+from functools import wraps
 
 import structlog
 
@@ -52,6 +53,7 @@ def in_country_of(
         with translated(), database.begin() as connection:
             return read_only_country(connection)
 
+    @wraps(handler)
     def handle(run: Run) -> Iterator[object]:
         archive.only_country = until_answered(run, clock, read)
         yield from handler(run)

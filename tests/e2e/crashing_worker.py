@@ -15,6 +15,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
+from inspect import unwrap
 from typing import Any
 
 import click
@@ -150,7 +151,7 @@ class Watched:
 def watching(trap: Trap, settings: Settings, *, pool: Pool, threads: int) -> Iterator[WorkerPorts]:
     """Open the ports of a worker, with points around each call."""
     with open_worker(settings, pool=pool, threads=threads) as ports:
-        handler = ports.handlers[WALK]
+        handler = unwrap(ports.handlers[WALK])
         assert isinstance(handler, partial)
         parts = {n: Watched(handler.keywords[n], n, trap) for n in HANDLER}
         watched: dict[str, Any] = {n: Watched(getattr(ports, n), n, trap) for n in WATCHED}

@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from datetime import timedelta
 from functools import partial
+from inspect import unwrap
 from pathlib import Path
 
 import pytest
@@ -243,7 +244,7 @@ def test_workers_and_commands_use_the_proxies_in_the_settings(
         monkeypatch.setenv("PPCFETCH_DATABASE_URL", commands.database_url)
         monkeypatch.setenv("PPCFETCH_REDIS_URL", commands.redis_url)
         with open_worker(load_settings(), pool=Pool.BULK, threads=1) as ports:
-            walk = ports.handlers[WALK]
+            walk = unwrap(ports.handlers[WALK])
             assert isinstance(walk, partial)
             permit = walk.keywords["rate_limiter"].acquire(Pool.BULK)
             page = walk.keywords["archive"].page(BUSY, None, via=permit.egress)

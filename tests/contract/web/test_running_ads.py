@@ -146,7 +146,7 @@ def test_nothing_is_drawn_from_an_incomplete_first_check(site):
     assert texts(site.visitor(), f"/domains/{CLIENT}", ".year") == [
         (
             "Running ads 9 found so far The chart needs all ads."
-            f" It appears after the first complete check. {HIDES_ADS}"
+            f" It appears after the first complete check. All countries. {HIDES_ADS}"
         )
     ]
     assert site.visitor().get(f"/api/v1/domains/{CLIENT}").json["running_ads"] is None
@@ -169,7 +169,8 @@ def test_a_past_period_orders_and_scales_by_its_averages(ada):
     assert texts(ada, address, ".tally b") == ["3", "28", "28", "9"]
     assert [one["width"] for one in select(ada, address, ".share rect")][1:3] == ["100%"] * 2
     assert texts(ada, address, ".tally")[1] == "28 running ads on average (previous 30 days: 28)"
-    assert texts(ada, address, ".tally a, .basis") == ["9 running ads"], "only the outdated count"
+    assert texts(ada, address, ".tally a") == ["9 running ads"], "only the outdated count"
+    assert texts(ada, address, ".basis") == ["All countries."]
     assert [len(chart.select(".average")) for chart in select(ada, address, ".levels")][:3] == [
         2
     ] * 3
