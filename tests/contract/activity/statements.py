@@ -19,6 +19,7 @@ _FACT_LINE = re.compile(
     r"(?:\. ?(?P<rest>.*))?"
 )
 _REMARK = re.compile(rf"(\d+) (left the archive|began|replaced) ({_WHEN})")
+_SHIFT = re.compile(r"(text|image|video) ads went from (\d+) to (\d+)")
 _LAUNCH = re.compile(
     rf"(?P<who>.+) (?:launched|started) (?:(?P<paid>\d+) of )?(?P<ads>.+?) ads?(?: for \S+)?"
     rf" (?P<when>{_WHEN})(?:, and now runs (?P<now>\d+) ads instead of (?P<before>\w+))?"
@@ -80,7 +81,16 @@ def check_fact_line(line, arrow, seen, period, *, today, is_over=False):
     earlier = period_before(first, last, is_over=is_over)
     _check_arrow(said, arrow, seen, (ads, day), earlier=earlier)
     _check_remark(said, seen, (first, day), earlier[0], today=today)
+    for name, before, after in _SHIFT.findall(line.lower()):
+        assert int(before) == _average_of(name, seen, *earlier), line
+        starts = (day, first) if said["average"] else (day,)
+        assert int(after) in {_average_of(name, seen, start, day) for start in starts}, line
     return ads
+
+
+def _average_of(ad_format, seen, first, last):
+    days = (first + number * DAY for number in range((last - first).days + 1))
+    return whole(mean(sum(ad.format == ad_format for ad in seen.running(day)) for day in days))
 
 
 def _check_arrow(said, arrow, seen, counted, *, earlier):
@@ -125,7 +135,7 @@ def _check_remark(said, seen, period, earliest, *, today):
         return
     if said["provisional"]:
         assert seen.ended(seen.checked_on - 16 * DAY, day), line
-    if not words:
+    if not words or _SHIFT.match(words):
         assert count != 0 or not seen.began(date.min, day), line
         return
     ads, verb, when = _REMARK.fullmatch(words).groups()
