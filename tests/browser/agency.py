@@ -3,7 +3,6 @@
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, time, timedelta
 
-from ppcfetch.days import archive_today
 from tests.browser.walk_throughs import BUSY
 from tests.e2e.deployment import Deployment
 from tests.e2e.loopback import ask
@@ -33,7 +32,7 @@ def owner_of(domain):
 
 def last_month(week, days=0, hour=20):
     """Return a time some days after last month's first, second or third Monday."""
-    first = (archive_today().replace(day=1) - timedelta(days=1)).replace(day=1)
+    first = (datetime.now(UTC).date().replace(day=1) - timedelta(days=1)).replace(day=1)
     day = first + timedelta(weeks=week - 1, days=-first.weekday() % 7 + days)
     return datetime.combine(day, time(hour), UTC)
 
