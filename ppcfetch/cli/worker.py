@@ -1,6 +1,7 @@
 """`ppcfetch worker`. Health checks run `--check` all day, so it imports next to nothing."""
 
 import fcntl
+import gc
 import os
 import sys
 import time
@@ -46,11 +47,14 @@ def worker(pool: str, threads: int, alive_file: Path | None, *, check: bool) -> 
     if check:
         _check_age(alive_file or _data_dir() / name)
         return
+    gc.disable()  # Imports leave little garbage, and a killed worker's jobs wait for this start.
     from ppcfetch.cli.terminal import log_unknown_settings
     from ppcfetch.infrastructure import logs
     from ppcfetch.settings import load_settings
     from workers.main import run_worker
 
+    gc.freeze()
+    gc.enable()
     settings = load_settings()
     logs.configure(pool=pool)
     log_unknown_settings()
