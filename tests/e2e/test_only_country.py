@@ -173,10 +173,12 @@ def test_a_running_worker_of_a_release_without_countries_stores_nothing(deployme
     deployment.fork_server = fork_server
     deployment.start_worker("bulk", PPCFETCH_ONLY_COUNTRY="GB")
 
-    deployment.ask(OAK)
+    # That release trusts its last poll for half a second.
     wait_until(lambda: old.events("pool.paused"), describe="the old worker has noticed")
+    deployment.ask(OAK)
     deployment.start_worker()
     deployment.wait_for_end(OAK)
 
     assert "needs release 0.11.0" in old.events("pool.paused")[0]["reason"]
+    assert old.events("lease.taken") == []
     assert set(deployment.stored(OAK)) == british
