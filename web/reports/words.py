@@ -105,7 +105,7 @@ def words_of(report: CompetitorReport, *, in_form: bool = False) -> Mapping[str,
 
 
 def _grounds_of_rows(domain: DomainName, rows: Iterable[Change]) -> str:
-    every = (one for row in rows for one in opening_grounds(domain, row))
+    every = (ground for row in rows for ground in opening_grounds(domain, row))
     return " ".join(dict.fromkeys((domain.name, *every)))
 
 

@@ -110,7 +110,7 @@ def _running_as_text(notice: Notice) -> str:
     if not notice.running:
         return ""
     title = _("Running ads, and their average 30 to 59 days ago")
-    digits = max(len(one.figure) for one in notice.running)
+    digits = max(len(count.figure) for count in notice.running)
 
     def row(one: RunningAds) -> str:
         return fill(

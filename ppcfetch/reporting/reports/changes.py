@@ -182,8 +182,8 @@ def read_changes(  # noqa: PLR0913 - its released arguments stay
     [with_ad] = news.detailed([one for own in detailed for one in own[:listed]])
     [without_ad] = news.detailed(list(others), ads=0)
     shown = [
-        _renamed(_without_later_count(in_tense_of(period, one, is_over=is_over)), names or {})
-        for one in with_ad + without_ad
+        _renamed(_without_later_count(in_tense_of(period, row, is_over=is_over)), names or {})
+        for row in with_ad + without_ad
     ]
     edited = {key.partition("/")[0] for key in unticked}
     shown = [_with_bare_messages(one) if one.domain.name in edited else one for one in shown]
