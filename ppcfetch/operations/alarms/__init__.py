@@ -24,7 +24,7 @@ from ppcfetch.operations.alarms.archive import (
     wrong_source,
 )
 from ppcfetch.operations.alarms.deployment import expiring_certificate, release_problem
-from ppcfetch.operations.alarms.lifecycle import MIXED_RELEASES, Alarm, Alarms
+from ppcfetch.operations.alarms.lifecycle import MIXED_RELEASES, Alarm, Alarms, is_problem_stored
 from ppcfetch.operations.alarms.people import failing_mail, stopped_watches
 from ppcfetch.operations.alarms.problem import Cause, Problem, hourly_while_well
 from ppcfetch.operations.alarms.queue import (
@@ -81,7 +81,10 @@ def causes(  # noqa: PLR0913 - all but two are named
     found["backup_fails"] = partial(failing_backup, engine, backup_overdue, lease)
     found["redis_away"] = partial(refusing_redis, redis)
     found["disk_full"] = partial(full_disk, engine, folder)
-    found["evidence_large"] = hourly_while_well(partial(large_evidence, engine, pictures_mb))
+    found["evidence_large"] = hourly_while_well(
+        partial(large_evidence, engine, pictures_mb),
+        partial(is_problem_stored, engine, "evidence_large"),
+    )
     found["archive_away"] = partial(silent_archive, engine, inspector, egresses)
     found["plan_low"] = partial(provider_problem, engine, runs_out)
     found["provider_refuses"] = partial(provider_problem, engine, has_no_account, lease)

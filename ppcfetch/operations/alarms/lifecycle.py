@@ -35,6 +35,8 @@ SELECT name, message, since FROM alarms WHERE began_at IS NOT NULL AND ended_at 
 ORDER BY began_at, name
 """)
 
+_IS_STORED = text("SELECT EXISTS (SELECT FROM alarms WHERE name = :name)")
+
 # Problems that passed before they were an alarm, and alarms that are back before their end was
 # posted: those begin again.
 _FORGET = text("""
@@ -93,6 +95,12 @@ class Alarm:
         if self.since is None:
             return self.message
         return f"{self.message} (since {self.since:%Y-%m-%d %H:%M:%S} UTC)"
+
+
+def is_problem_stored(engine: Engine, name: str) -> bool:
+    """Return whether any process has noted the problem of an alarm. Raises: DatabaseUnavailable."""
+    with translated(), engine.connect() as connection:
+        return bool(connection.scalar(_IS_STORED, {"name": name}))
 
 
 class Alarms:

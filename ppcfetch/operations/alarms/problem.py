@@ -19,13 +19,18 @@ Cause = Callable[[], Problem | None]
 """Returns what is wrong, or None. An error means that this cannot be said at the moment."""
 
 
-def hourly_while_well(cause: Cause, clock: Callable[[], float] = monotonic) -> Cause:
-    """Return a cause that rests for an hour whenever the given, costly cause finds no problem."""
+def hourly_while_well(
+    cause: Cause, is_stored: Callable[[], bool], clock: Callable[[], float] = monotonic
+) -> Cause:
+    """Return a cause that rests for an hour whenever the given, costly cause finds no problem.
+
+    `is_stored` tells whether another process has found the problem since, which ends the rest.
+    """
     due_at = clock()
 
     def look() -> Problem | None:
         nonlocal due_at
-        if clock() < due_at:
+        if clock() < due_at and not is_stored():
             return None
         if (problem := cause()) is None:
             due_at = clock() + timedelta(hours=1).total_seconds()

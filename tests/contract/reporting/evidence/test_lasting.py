@@ -9,7 +9,7 @@ from ppcfetch.archive.content import AdContent, Words
 from ppcfetch.content.transcribe import transcribe_next
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound, PreviewGone, PreviewUnreadable
-from ppcfetch.operations.alarms import causes
+from ppcfetch.operations.alarms import Alarms, causes
 from ppcfetch.operations.idleness import quiet_alarms
 from ppcfetch.reporting.evidence.kept import MAX_KEPT
 from ppcfetch.tracking.brands.alerts import Alerts
@@ -146,6 +146,26 @@ def test_evidence_beyond_the_limit_raises_an_alarm(site, content, postgres, comm
     assert "evidence_large" not in quiet_alarms(postgres.engine)
     assert problem(2) is None
     assert f"{ADVERTISER}, marked as somebody else for {DOMAIN}" in problem(1).message
+
+
+def test_a_worker_that_found_little_evidence_keeps_the_alarm_of_another(
+    site, content, postgres, commands
+):
+    def alarms_of_a_worker():
+        engine, name = postgres.engine, "evidence_large"
+        found = causes(engine, commands.redis.rest, lease=LEASE, egresses=[], pictures_mb=1)
+        return Alarms(engine, {name: found[name]}, patience=LEASE * 0)
+
+    content.walked(text_ad(1))
+    site.say(text_ad(1), bytes(2**20 + 1), domain=DOMAIN)
+    first, second = alarms_of_a_worker(), alarms_of_a_worker()
+    first.watch()
+    mark(site)
+
+    second.watch()
+    first.watch()
+
+    assert [alarm.name for alarm in first.noted()] == ["evidence_large"]
 
 
 @pytest.mark.quick
