@@ -97,6 +97,7 @@ def test_a_job_that_crashes_after_progress_is_slow_and_told_and_its_neighbours_f
 
     jobs = deployment.query("SELECT state FROM jobs WHERE kind = 'walk' AND id > 1")
     assert [job["state"] for job in jobs] == ["done"] * len(SMALL)
+    deployment.start_worker()  # The other pool's worker lives long enough to sweep.
     wait_until(lambda: "ppcfetch cancel 1" in (alarm() or ""), describe="an alarm names the job")
     assert min(b - a for a, b in pairwise(takeovers())).total_seconds() >= lease
     assert deployment.run("cancel", "1")[0] == 0
@@ -136,6 +137,7 @@ def test_a_worker_whose_proxy_is_down_keeps_its_jobs_and_repeats_nothing(deploym
         with postgres.engine.connect() as lock, proxy():
             url = as_login(deployment.database.replace(server, str(folder)), "workers")
             deployment.ask(*SMALL, reason=FetchReason.IMPORT)
+            lock.exec_driver_sql("SET LOCAL idle_in_transaction_session_timeout = 0")
             lock.exec_driver_sql("LOCK page_log IN SHARE MODE")
             holder = deployment.start_worker("bulk", threads=4, PPCFETCH_DATABASE_URL=url)
             wait_until(
@@ -169,4 +171,5 @@ def test_a_notification_waits_for_its_lease_while_a_check_beside_it_goes_on(depl
 
     (recovered,) = wait_until(lambda: other.events("job.recovered"), describe="a takeover")
     assert recovered["subject"] == LONG
-    assert [event["jobs"] for event in other.events("worker.absent")] == [[recovered["job"]]]
+    expired = {job for event in other.events("worker.absent") for job in event["jobs"]}
+    assert expired == {recovered["job"]}

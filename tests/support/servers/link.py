@@ -81,6 +81,7 @@ class Link:
         with suppress(OSError):
             self._listener.shutdown(socket.SHUT_RDWR)
         self._listener.close()
+        self._threads[0].join(5)  # It may have accepted a connection that has no wires yet.
         for wire in self._wires:
             wire.hang_up()
         for thread in self._threads:
