@@ -444,7 +444,7 @@ def _date(days_ago: int) -> str:
 
 
 def assert_truth(deployment: Deployment, domain: str) -> None:
-    """Compare every field of every ad with the archive's truth, in both directions.
+    """Compare each ad's IDs, name, format and dates with the archive's truth, in both directions.
 
     A name belongs to its advertiser: the archive leaves it out of some rows.
     """
