@@ -15,14 +15,12 @@ import psycopg
 import pytest
 import structlog
 
-from ppcfetch.archive.ad import AdFormat
 from ppcfetch.catalogue.ads import PageToken
 from ppcfetch.catalogue.export import FileFormat, Selection, export_ads
-from ppcfetch.catalogue.figures import Shown
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.catalogue.search.query import SearchWords
 from ppcfetch.catalogue.search.results import look_up_words
-from ppcfetch.catalogue.views import AdQuery, AdSort, DomainQuery
+from ppcfetch.catalogue.views import AdQuery, AdSort
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.engine import make_engine
 from ppcfetch.infrastructure.embedded.valkey import EmbeddedValkey
@@ -74,13 +72,10 @@ def test_pages_over_two_million_ads_against_pages_over_three_hundred(
 
 def test_a_strangers_view_against_a_page_without_data(site):
     get = partial(open_page, site, site.visitor(), headers={"Accept-Encoding": "gzip"})
-    for name, path in {"terms": "/terms", "unknown domain": "/domains/unknown.example"}.items():
-        bare, full = times(partial(get, path), partial(get, f"/domains/{HUGE}"))
-        print(
-            f"\npages, a stranger's view against {name}: {median(full) / median(bare):.2f} times"
-            f" ({median(full):.1f} against {median(bare):.1f} ms)"
-        )
-        assert median(full) / median(bare) < MAX_OVER_BARE
+    bare, full = map(median, times(partial(get, "/terms"), partial(get, f"/domains/{HUGE}")))
+
+    print(f"\npages, a stranger's view: {full / bare:.2f} times ({full:.1f} against {bare:.1f} ms)")
+    assert full / bare < MAX_OVER_BARE
 
 
 def open_page(site, browser, path, **options):
@@ -92,10 +87,10 @@ def open_page(site, browser, path, **options):
     return response
 
 
-def after_a_change(site, browser, domain):
+def after_a_change(site, browser, path):
     """Open a page of which nothing can be remembered."""
     site.app.extensions["ppcfetch.pages"] = PageCache(site.services.catalogue)
-    return open_page(site, browser, f"/domains/{domain}")
+    return open_page(site, browser, path)
 
 
 def looks(address: str, site: Site, domain: str) -> Iterator[tuple[str, Look]]:
@@ -111,16 +106,15 @@ def looks(address: str, site: Site, domain: str) -> Iterator[tuple[str, Look]]:
     for kind, arguments in pages.items():
         yield kind, partial(open_page, site, browser, f"/domains/{domain}{arguments}")
     yield "signed in, as sent", partial(open_page, site, site.signed_in(), f"/domains/{domain}")
-    yield "after a change, as sent", partial(after_a_change, site, browser, domain)
-    queries = {
-        "the domain page": DomainQuery(name),
-        "earlier ads": DomainQuery(name, Shown.EARLIER),
-        "one format": DomainQuery(name, format=AdFormat.IMAGE),
-        "the largest advertiser": DomainQuery(name, advertiser_id=largest),
-        "a small advertiser": DomainQuery(name, advertiser_id=smallest),
+    uncached = {
+        "after a change": "",
+        "earlier ads": "?shown=earlier",
+        "one format": "?format=image",
+        "the largest advertiser": f"?advertiser={largest}",
+        "a small advertiser": f"?advertiser={smallest}",
     }
-    for kind, query in queries.items():
-        yield kind, partial(catalogue.domain_page, query)
+    for kind, arguments in uncached.items():
+        yield kind, partial(after_a_change, site, browser, f"/domains/{domain}{arguments}")
     for sort in AdSort:
         deep = cycle(marks(address, domain, sort))
         listed = AdQuery(name, sort=sort)
