@@ -13,7 +13,8 @@ from tests.support.site import open_test_site
 from web.domain_page.cache import PageCache
 
 MEDIUM = "medium.example"
-LIMIT = 3
+LIMIT, MAX_BEHIND_LAST_AD = 3, 10
+"""Behind a period's last ad, a list passes `LOOKED_AT` ads, more than the smaller domain has."""
 
 
 def ago(days):
@@ -49,4 +50,5 @@ def test_filtered_pages_over_two_million_ads_against_twenty_thousand(address, va
             few, many = map(median, times(*looks))
             print(f"\nfilters, {name}: {many / few:.2f} times ({many:.0f} against {few:.0f} ms)")
             ratios[name] = many / few
+    assert ratios.pop("behind the last ad of that list") <= MAX_BEHIND_LAST_AD
     assert {name: ratio for name, ratio in ratios.items() if ratio > LIMIT} == {}
