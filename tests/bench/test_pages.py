@@ -44,7 +44,7 @@ def site(address: str, valkey_server: EmbeddedValkey) -> Iterator[Site]:
     """Return the site, with the chart on both pages."""
     with open_test_site(address, valkey_server.url) as opened:
         user = "INSERT INTO users (id, email, password_hash) VALUES (:id, :email, '')"
-        opened.run(user, id=ADA.id, email=ADA.email)
+        opened.run(f"{user} ON CONFLICT DO NOTHING", id=ADA.id, email=ADA.email)
         for domain in (SMALL, HUGE):
             with opened.engine.begin() as connection:
                 record_activity(connection, domain)
