@@ -33,7 +33,7 @@ from ppcfetch.fetching.refresh.postgres.spending import read_price
 from ppcfetch.fetching.refresh.price import describe_price
 from ppcfetch.fetching.refresh.request import Request, request_refresh
 from ppcfetch.settings import load_settings
-from ppcfetch.tracking.watches.cost import describe_rest_price
+from ppcfetch.tracking.shares.cost import describe_rest_price
 from ppcfetch.wiring.commands import open_commands
 from ppcfetch.words import _, plural
 

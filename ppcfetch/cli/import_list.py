@@ -26,7 +26,7 @@ from ppcfetch.settings import load_settings
 from ppcfetch.tracking.lists.cancelling import requester_of
 from ppcfetch.tracking.lists.lists import MAX_DOMAINS
 from ppcfetch.tracking.lists.roles import Role
-from ppcfetch.tracking.watches.cost import read_cost
+from ppcfetch.tracking.shares.cost import read_cost
 from ppcfetch.wiring.commands import CommandServices, open_commands
 from ppcfetch.words import plural
 

@@ -17,10 +17,10 @@ from ppcfetch.fetching.refresh.postgres.budget import pages_read
 from ppcfetch.retired.news import DomainNews
 from ppcfetch.retired.news import read_news as _read_news
 from ppcfetch.tracking.scope import followed_by
-from ppcfetch.tracking.watches.debts import Debts
+from ppcfetch.tracking.shares.debts import Debts
+from ppcfetch.tracking.shares.share import Due
 from ppcfetch.tracking.watches.finishing import read_last_forecast
 from ppcfetch.tracking.watches.news import read_now
-from ppcfetch.tracking.watches.share import Due
 from ppcfetch.tracking.watches.watch_list import LookUp, read_look_ups
 
 read_news = partial(_read_news, with_first=False)

@@ -653,7 +653,7 @@ ppcfetch/cli/database.py
 * a failed backup is an alarm (contract/cli/test_upkeep.py)
 - note_failed_backup(url, str(failure))
 + pass
-ppcfetch/tracking/watches/stoppages.py
+ppcfetch/tracking/lateness/stoppages.py
 * the inbox says why checks have stopped (contract/web/test_stoppages.py)
 - if pace.block or pace.hold in _HOLDS else
 + if pace.block else
@@ -730,11 +730,11 @@ web/templates/inbox/decide.html
 * two cards fit on the first screen (browser/test_inbox.py)
 - is_brief=whole != "decisions"
 + is_brief=false
-ppcfetch/tracking/watches/debts.py
+ppcfetch/tracking/shares/debts.py
 * a large check delays only its owner (contract/tracking/watches/test_due.py)
 - for debt in self._owed.values() if debt < self._large)
 + for debt in self._owed.values())
-ppcfetch/tracking/watches/fitting.py
+ppcfetch/tracking/shares/fitting.py
 * a full check that does not fit is postponed (contract/tracking/over_time/test_spending.py)
 - may_postpone and not (may_be_full and price.estimate <= most)
 + may_postpone and False
@@ -756,7 +756,7 @@ ppcfetch/fetching/refresh/postgres/spending.py
 * a watched giant stops at its watcher's share (contract/tracking/over_time/test_spending.py)
 - (self.automatic if purpose == "automatic" else None, WaitReason.SHARE),
 + (None, WaitReason.SHARE),
-ppcfetch/tracking/watches/cost.py
+ppcfetch/tracking/shares/cost.py
 * a list's price is that of the check that is due (contract/tracking/over_time/test_spending.py)
 - price_check(size, reach or WalkScope())
 + price_check(size, WalkScope().without_full_checks)
@@ -785,7 +785,7 @@ ppcfetch/tracking/watches/stopped.py
 * watches: it goes on once in an interval (contract/tracking/over_time/test_watches.py)
 - (continued_at > clock_timestamp() - every) IS NOT true
 + true
-ppcfetch/tracking/watches/lateness.py
+ppcfetch/tracking/lateness/lateness.py
 * watches: a late one is told (contract/tracking/over_time/test_random_spending.py)
 - WHERE begins OR goes_along AND any_begins
 + WHERE false
@@ -797,7 +797,7 @@ ppcfetch/fetching/refresh/postgres/ends.py
 * watches: no check lowers what was agreed (contract/tracking/over_time/test_watches.py)
 - greatest(domains.agreed_ads, CASE
 + greatest(0, CASE
-ppcfetch/tracking/watches/fitting.py
+ppcfetch/tracking/shares/fitting.py
 * watches: a stopped check is no worse than none (contract/tracking/over_time/test_random_spending.py)
 - if due.may_continue and (continued := _fit_rest(due, stopped, size, reach, room=room)):
 + if due.may_continue and ((continued := _fit_rest(due, stopped, size, reach, room=room)) or True):

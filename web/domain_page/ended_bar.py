@@ -18,7 +18,7 @@ from ppcfetch.catalogue.words import (
 )
 from ppcfetch.fetching.refresh.fetch import Fetch, FetchState
 from ppcfetch.fetching.refresh.postgres.agreement import Rest
-from ppcfetch.tracking.watches.cost import describe_rest_price
+from ppcfetch.tracking.shares.cost import describe_rest_price
 from ppcfetch.words import _, ago, moment, number
 from web.domain_page.bar import Bar, State, describe_total, joined
 from web.domain_page.estimates import pages_of, round_up

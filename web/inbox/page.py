@@ -18,6 +18,9 @@ from ppcfetch.reporting.inbox.followed import Scope, read_domains, read_scope
 from ppcfetch.reporting.inbox.news import InboxNews, Selection, bound_unread, read_inbox_news
 from ppcfetch.reporting.messages.subscriptions import describe_rhythm
 from ppcfetch.tracking.brands.alerts import read_full_alerts
+from ppcfetch.tracking.lateness.late_reasons import explain_late
+from ppcfetch.tracking.lateness.lateness import read_late_watches
+from ppcfetch.tracking.lateness.stoppages import read_stoppages
 from ppcfetch.tracking.lists.grouping import read_checked_lists
 from ppcfetch.tracking.lists.roles import read_rivals
 from ppcfetch.tracking.news.event import Event
@@ -25,13 +28,10 @@ from ppcfetch.tracking.news.rows.ranking import group, is_routine, is_update, se
 from ppcfetch.tracking.news.words.descriptions import name_day, since_tracking_began
 from ppcfetch.tracking.news.words.move_words import tell_opening
 from ppcfetch.tracking.news.words.sentences import count_rows, describe_row
-from ppcfetch.tracking.watches.due import DAY
-from ppcfetch.tracking.watches.late_reasons import explain_late
-from ppcfetch.tracking.watches.lateness import read_late_watches
+from ppcfetch.tracking.shares.share import DAY
+from ppcfetch.tracking.shares.watch_cost import read_growth
 from ppcfetch.tracking.watches.news import read_now
-from ppcfetch.tracking.watches.stoppages import read_stoppages
 from ppcfetch.tracking.watches.visits import Visit
-from ppcfetch.tracking.watches.watch_cost import read_growth
 from ppcfetch.tracking.watches.watch_list import read_look_ups, read_since
 from ppcfetch.tracking.watches.watches import MAX_WATCHES
 from ppcfetch.words import LOCALE, _

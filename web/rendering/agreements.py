@@ -10,14 +10,14 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import parse_target
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.tracking.lists.rows import domains_of_list
-from ppcfetch.tracking.watches.consent import (
+from ppcfetch.tracking.shares.consent import (
     MAX_QUOTED,
     FirstCheck,
     describe_searches,
     read_first_checks,
     read_questions,
 )
-from ppcfetch.tracking.watches.watch_cost import describe_share
+from ppcfetch.tracking.shares.watch_cost import describe_share
 from ppcfetch.words import _, number
 from web.http.visitor import current_user, require_user, services, site
 

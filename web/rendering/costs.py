@@ -12,8 +12,8 @@ from ppcfetch.fetching.refresh.postgres.spending import read_allowance
 from ppcfetch.fetching.refresh.price import describe_price
 from ppcfetch.tracking.brands.suspects import MAX_CHECKED
 from ppcfetch.tracking.lists.rows import Standing, domains_of_list, read_list_rows
-from ppcfetch.tracking.watches.cost import read_cost
-from ppcfetch.tracking.watches.watch_cost import describe_watch_cost
+from ppcfetch.tracking.shares.cost import read_cost
+from ppcfetch.tracking.shares.watch_cost import describe_watch_cost
 from ppcfetch.words import _, number, plural
 from web.http.visitor import current_user, services, site
 from web.rendering.agreements import watch_limit

@@ -9,7 +9,7 @@ from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.operations.alarms.problem import Problem
 from ppcfetch.pool import Pool
 from ppcfetch.queue.postgres.pauses import PostgresPauses
-from ppcfetch.tracking.watches.lateness import count_stopped
+from ppcfetch.tracking.lateness.lateness import count_stopped
 
 _CATCHING_UP = timedelta(hours=3)
 """How long watched domains have for their checks after a pause, before they raise an alarm."""

@@ -34,7 +34,7 @@ from ppcfetch.operations.servers import DatabaseFacts, refused_write
 from ppcfetch.operations.status import PoolState, pool_states
 from ppcfetch.operations.stream_inspector import RedisInspector
 from ppcfetch.pool import Pool
-from ppcfetch.tracking.watches.lateness import count_stopped
+from ppcfetch.tracking.lateness.lateness import count_stopped
 
 CONTENT_TYPE = CONTENT_TYPE_PLAIN_0_0_4
 NOTHING = timedelta(0)

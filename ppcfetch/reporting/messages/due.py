@@ -17,9 +17,9 @@ from ppcfetch.queue.postgres.kinds import promote, put
 from ppcfetch.reporting.messages.due_facts import read_candidates, read_news
 from ppcfetch.reporting.messages.due_rule import Candidate, Step, decide, is_quiet
 from ppcfetch.reporting.messages.rhythm import PAUSE, Rhythm, next_time
-from ppcfetch.tracking.watches.late_reasons import note_reasons
-from ppcfetch.tracking.watches.lateness import note_late_watches
-from ppcfetch.tracking.watches.stoppages import why_checks_stopped
+from ppcfetch.tracking.lateness.late_reasons import note_reasons
+from ppcfetch.tracking.lateness.lateness import note_late_watches
+from ppcfetch.tracking.lateness.stoppages import why_checks_stopped
 
 MESSAGE = "message"
 """The kind of job that sends a message."""

@@ -55,6 +55,7 @@ from ppcfetch.reporting.messages.webhook_data import finding_data, read_domains_
 from ppcfetch.tracking.brands.alerts import IS_FULL
 from ppcfetch.tracking.brands.news import BrandNews, read_alert_events, read_mention_events
 from ppcfetch.tracking.events.kinds import Kind
+from ppcfetch.tracking.lateness.stoppages import read_stoppages
 from ppcfetch.tracking.lists.grouping import read_lists_of
 from ppcfetch.tracking.lists.roles import read_rivals, with_roles
 from ppcfetch.tracking.lists.strangers import read_strangers
@@ -67,7 +68,6 @@ from ppcfetch.tracking.news.reading.selection import (
 )
 from ppcfetch.tracking.news.rows.ranking import is_routine, is_update, is_warning, rank
 from ppcfetch.tracking.watches.news import MAY_BE_FAILING, read_domain_statuses, read_now
-from ppcfetch.tracking.watches.stoppages import read_stoppages
 from ppcfetch.verdicts.names import Likeness
 from ppcfetch.words import _, plain, plural
 

@@ -10,10 +10,10 @@ from ppcfetch.catalogue.titles import read_titles
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.messages.notice import MAX_NAMES, isolate
 from ppcfetch.reporting.messages.scope import covers_brand
-from ppcfetch.tracking.watches.consent import FirstCheck, describe_searches, read_first_checks
-from ppcfetch.tracking.watches.late_reasons import explain_late
-from ppcfetch.tracking.watches.lateness import Concern, WatchNotice
-from ppcfetch.tracking.watches.watch_cost import describe_growth
+from ppcfetch.tracking.lateness.late_reasons import explain_late
+from ppcfetch.tracking.lateness.lateness import Concern, WatchNotice
+from ppcfetch.tracking.shares.consent import FirstCheck, describe_searches, read_first_checks
+from ppcfetch.tracking.shares.watch_cost import describe_growth
 from ppcfetch.words import _, number, plural
 
 _UNTOLD = text(f"""

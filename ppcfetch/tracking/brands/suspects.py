@@ -16,10 +16,10 @@ from ppcfetch.text.comparing.letters import readings
 from ppcfetch.tracking.brands.findings import FINDINGS, SUSPECT
 from ppcfetch.tracking.brands.matching import is_named, parts_of, says
 from ppcfetch.tracking.lists.cancelling import cancel_orphans
+from ppcfetch.tracking.shares.plan_share import read_billed_stretch
 from ppcfetch.tracking.suggestions.answers import FRESH_SECONDS, Answer, read_answers, search_text
 from ppcfetch.tracking.suggestions.request import count_waiting, request_suggestions
 from ppcfetch.tracking.watches.news import read_now
-from ppcfetch.tracking.watches.plan_share import read_billed_stretch
 
 MAX_CHECKED = 50
 """Suspects of one alert."""

@@ -1,4 +1,4 @@
-"""Automatic checks of watched domains: when a check is due, what it may cost, and why it is late.
+"""Watched domains: who watches them, when a check is due, and the schedule that requests it.
 
 Start at `schedule`, then read `watches` and `due`.
 """

@@ -23,27 +23,12 @@ from ppcfetch.fetching.refresh.fetch import IN_THE_FUTURE
 from ppcfetch.fetching.refresh.postgres.spending import LIMIT_CODES, read_allowance
 from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.tracking.scope import WANTED
+from ppcfetch.tracking.shares.share import DAY, stretch_of
 from ppcfetch.words import _, duration, plural
 
-DAY = timedelta(days=1)
 FIRST_RETRY = timedelta(hours=1)
 """After a scheduled check that failed. It doubles each time, up to a day or the rhythm."""
 SOON = timedelta(minutes=5)
-MEAN_SPREAD = 1.125
-"""How much longer than its rhythm the time between two checks is on average."""
-
-_STRETCHES = "(SELECT CAST(value AS jsonb) FROM facts WHERE name = 'stretch')"
-
-
-def stretch_of(person: str, every: str, domain: str = "NULL") -> str:
-    """Return SQL for the factor by which a share stretches a rhythm, which is null for a watch.
-
-    That of watches can always be stretched, and with a provider any other too. There a large
-    domain has a factor of its own.
-    """
-    return f"""coalesce(CASE WHEN {every} IS NULL OR EXISTS (SELECT FROM quota) THEN CAST(coalesce(
-        {_STRETCHES} ->> ({person} || ' ' || {domain}), {_STRETCHES} ->> CAST({person} AS text)
-    ) AS float8) END, 1)"""
 
 
 # `:every` is the rhythm of watches, null for never. The spread depends on the name and the last

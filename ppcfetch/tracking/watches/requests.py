@@ -20,7 +20,7 @@ from ppcfetch.tracking.lists.cancelling import requester_of
 from ppcfetch.tracking.lists.lists import PostgresLists
 from ppcfetch.tracking.lists.roles import Role, read_roles
 from ppcfetch.tracking.lists.rows import Standing, read_list_rows
-from ppcfetch.tracking.watches.cost import read_cost
+from ppcfetch.tracking.shares.cost import read_cost
 from ppcfetch.tracking.watches.watches import PostgresWatches
 from ppcfetch.words import _
 

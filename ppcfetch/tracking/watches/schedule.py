@@ -17,7 +17,7 @@ from ppcfetch.pool import Pool
 from ppcfetch.queue.after_commit import publish_committed
 from ppcfetch.queue.pause import Pauses
 from ppcfetch.queue.ports import Publisher
-from ppcfetch.tracking.watches.share import Due
+from ppcfetch.tracking.shares.share import Due
 from ppcfetch.tracking.watches.watches import PostgresWatches
 
 MAX_PER_ROUND = 50

@@ -14,9 +14,9 @@ from ppcfetch.errors import WaitReason
 from ppcfetch.fetching.refresh.fetch import FetchReason
 from ppcfetch.fetching.refresh.postgres.fetches import FETCH_COLUMNS, fetch_of
 from ppcfetch.fetching.refresh.postgres.spending import LIMIT_CODES
-from ppcfetch.tracking.watches.consent import read_unagreed
+from ppcfetch.tracking.shares.consent import read_unagreed
+from ppcfetch.tracking.shares.share import Due
 from ppcfetch.tracking.watches.due import DUE_TIMES, RUNNING
-from ppcfetch.tracking.watches.share import Due
 
 _STOPPED = text(f"""
 SELECT {FETCH_COLUMNS}, coalesce(

@@ -18,18 +18,17 @@ from ppcfetch.fetching.refresh.postgres.spending import read_sizes
 from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.infrastructure.database.places import count_alone
 from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.tracking.lateness.standstills import note_standstill
 from ppcfetch.tracking.lists.roles import SET_WATCH_ROLE, Role
 from ppcfetch.tracking.scope import WANTED, WATCHED
-from ppcfetch.tracking.watches.consent import agree_to_first_checks, note_questions
-from ppcfetch.tracking.watches.debts import Debts, note_stretch
+from ppcfetch.tracking.shares.consent import agree_to_first_checks, note_questions
+from ppcfetch.tracking.shares.debts import Debts, note_stretch
+from ppcfetch.tracking.shares.fitting import Room, fit_check
+from ppcfetch.tracking.shares.plan_share import note_billed_stretch
+from ppcfetch.tracking.shares.share import Due, note_held_back, share_of
+from ppcfetch.tracking.shares.watch_cost import note_costs
 from ppcfetch.tracking.watches.due import DUE_TIMES
-from ppcfetch.tracking.watches.fitting import Room, fit_check
-from ppcfetch.tracking.watches.late_reasons import note_held_back
-from ppcfetch.tracking.watches.plan_share import note_billed_stretch
-from ppcfetch.tracking.watches.share import Due, share_of
-from ppcfetch.tracking.watches.standstills import note_standstill
 from ppcfetch.tracking.watches.stopped import read_stopped_due
-from ppcfetch.tracking.watches.watch_cost import note_costs
 from ppcfetch.words import _, number
 
 

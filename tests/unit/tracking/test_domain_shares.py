@@ -1,6 +1,6 @@
 """One person's share goes to the small domains first, and the large ones get the rest."""
 
-from ppcfetch.tracking.watches.domain_shares import Demand, DomainShares
+from ppcfetch.tracking.shares.domain_shares import Demand, DomainShares
 
 
 def shares_of(searches, small=3, **large):

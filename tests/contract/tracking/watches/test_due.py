@@ -10,9 +10,9 @@ from ppcfetch.fetching.refresh.fetch import FetchReason, WalkScope
 from ppcfetch.fetching.refresh.postgres.ends import cancel_fetch
 from ppcfetch.pool import Pool
 from ppcfetch.queue.outcome import Dead, Done
+from ppcfetch.tracking.shares.share import stretches
 from ppcfetch.tracking.watches.due import read_next_check
 from ppcfetch.tracking.watches.schedule import schedule
-from ppcfetch.tracking.watches.share import stretches
 from tests.support.fakes.redis import FakeRedis
 
 pytestmark = pytest.mark.proof

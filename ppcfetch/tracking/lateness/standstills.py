@@ -12,7 +12,7 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.fetching.refresh.postgres.hold import read_any_pause
 from ppcfetch.pool import Pool
-from ppcfetch.tracking.watches.stoppages import why_checks_stopped
+from ppcfetch.tracking.lateness.stoppages import why_checks_stopped
 from ppcfetch.words import _
 
 _NOTED_EVERY = timedelta(minutes=5)

@@ -1,6 +1,5 @@
 """Say why watches are late and who can mend that, or that the reason is unknown."""
 
-import json
 from collections import defaultdict
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
@@ -20,22 +19,17 @@ from ppcfetch.fetching.refresh.postgres.budget import checks_left
 from ppcfetch.fetching.refresh.postgres.hold import read_any_pause
 from ppcfetch.fetching.refresh.postgres.spending import PAYER_LIMITS, read_allowance
 from ppcfetch.pool import Pool
+from ppcfetch.tracking.lateness.lateness import Concern, WatchNotice
+from ppcfetch.tracking.lateness.standstills import read_standstills
+from ppcfetch.tracking.lateness.stoppages import who_can_fix
 from ppcfetch.tracking.scope import WANTED
-from ppcfetch.tracking.watches.lateness import Concern, WatchNotice
-from ppcfetch.tracking.watches.share import watch_key
-from ppcfetch.tracking.watches.standstills import read_standstills
-from ppcfetch.tracking.watches.stoppages import who_can_fix
+from ppcfetch.tracking.shares.share import watch_key
 from ppcfetch.words import _, day, number, plain
 
 _NAMED = 10
 """Domains that a stoppage names. The others are counted."""
 _LATE_AFTER = 2
 """Intervals. A watch whose interval is stretched as much is late also without any standstill."""
-
-_NOTE_HELD = text("""
-INSERT INTO facts (name, value) VALUES ('held back', :held)
-ON CONFLICT (name) DO UPDATE SET value = excluded.value WHERE facts.value <> excluded.value
-""")
 
 _SITE = text("""
 SELECT (SELECT CAST(value AS jsonb) FROM facts WHERE name = 'held back') AS held,
@@ -124,12 +118,6 @@ class Stoppage:
         """The words after the names; empty if all are named."""
         others = self.count - len(self.titles)
         return _(" and {} more").format(number(others)) if others else ""
-
-
-def note_held_back(connection: Connection, people: Collection[int], per_day: int | None) -> None:
-    """Store who has used their share for now, and the daily allowance that the schedule keeps."""
-    held = {"people": sorted(set(people)), "per_day": per_day}
-    connection.execute(_NOTE_HELD, {"held": json.dumps(held)})
 
 
 def explain_late(

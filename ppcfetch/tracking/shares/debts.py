@@ -14,8 +14,7 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.fetching.refresh.fetch import IN_THE_FUTURE
 from ppcfetch.tracking.scope import WANTED
-from ppcfetch.tracking.watches.due import DAY
-from ppcfetch.tracking.watches.share import Due, divide, store_stretches, stretches
+from ppcfetch.tracking.shares.share import DAY, Due, divide, store_stretches, stretches
 
 AHEAD = timedelta(minutes=10)
 """The share of this time may be requested at once."""

@@ -27,7 +27,7 @@ from ppcfetch.fetching.refresh.price import (
     price_short_check,
     with_margin,
 )
-from ppcfetch.tracking.watches.share import Due
+from ppcfetch.tracking.shares.share import Due
 
 _OPTIONAL_PART = 0.1
 

@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from math import ceil, inf
 
-from ppcfetch.tracking.watches.share import divide, stretches
+from ppcfetch.tracking.shares.share import divide, stretches
 
 _ROUNDING = 1e-6
 

@@ -11,8 +11,8 @@ from ppcfetch.archive.postgres.quota import Quota
 from ppcfetch.archive.sources import SOURCES
 from ppcfetch.archive.sources.source import Feature
 from ppcfetch.tracking.scope import WANTED
-from ppcfetch.tracking.watches.domain_shares import Demand
-from ppcfetch.tracking.watches.due import MEAN_SPREAD
+from ppcfetch.tracking.shares.domain_shares import Demand
+from ppcfetch.tracking.shares.share import MEAN_SPREAD
 
 NAME_SEARCHES = ""
 """Stands in place of a domain for the searches by name that a person's brand alerts send."""

@@ -20,7 +20,7 @@ from sqlalchemy import Connection, text
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.tracking.scope import PROMISED
-from ppcfetch.tracking.watches.due import stretch_of
+from ppcfetch.tracking.shares.share import stretch_of
 
 _STANDING = f"""
 SELECT DISTINCT ON (user_id, domain) user_id, domain, payer, last_at, stretch > 1 AS is_stretched,

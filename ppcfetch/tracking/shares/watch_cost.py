@@ -15,10 +15,9 @@ from ppcfetch.fetching.refresh.fetch import WalkScope
 from ppcfetch.fetching.refresh.postgres.spending import read_sizes
 from ppcfetch.fetching.refresh.price import Size, price_check
 from ppcfetch.tracking.scope import WANTED
-from ppcfetch.tracking.watches.demands import read_demands, read_domain_demands
-from ppcfetch.tracking.watches.domain_shares import Demand, DomainShares
-from ppcfetch.tracking.watches.due import DAY, MEAN_SPREAD
-from ppcfetch.tracking.watches.share import divide
+from ppcfetch.tracking.shares.demands import read_demands, read_domain_demands
+from ppcfetch.tracking.shares.domain_shares import Demand, DomainShares
+from ppcfetch.tracking.shares.share import DAY, MEAN_SPREAD, divide
 from ppcfetch.words import _, duration, number
 
 _MONTH = timedelta(days=30)

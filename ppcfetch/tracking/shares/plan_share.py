@@ -20,13 +20,19 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import WalkScope
 from ppcfetch.fetching.refresh.postgres.budget import checks_left
 from ppcfetch.fetching.refresh.postgres.spending import read_sizes
-from ppcfetch.tracking.watches.debts import SPENT
-from ppcfetch.tracking.watches.demands import NAME_SEARCHES, read_domain_demands
-from ppcfetch.tracking.watches.domain_shares import Demand, DomainShares
-from ppcfetch.tracking.watches.due import DAY
-from ppcfetch.tracking.watches.fitting import Room, fit_check
-from ppcfetch.tracking.watches.late_reasons import note_held_back
-from ppcfetch.tracking.watches.share import Due, divide, share_of, store_stretches, watch_key
+from ppcfetch.tracking.shares.debts import SPENT
+from ppcfetch.tracking.shares.demands import NAME_SEARCHES, read_domain_demands
+from ppcfetch.tracking.shares.domain_shares import Demand, DomainShares
+from ppcfetch.tracking.shares.fitting import Room, fit_check
+from ppcfetch.tracking.shares.share import (
+    DAY,
+    Due,
+    divide,
+    note_held_back,
+    share_of,
+    store_stretches,
+    watch_key,
+)
 
 _ROUNDING = 1e-6
 

@@ -8,8 +8,9 @@ Watches get only a quarter of the pace, so that they neither slow look-ups nor p
 """
 
 import json
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass
+from datetime import timedelta
 from math import ceil, inf
 from typing import TypeVar
 
@@ -18,12 +19,21 @@ from sqlalchemy import Connection, text
 from ppcfetch.archive.pace import Pace
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import Fetch
-from ppcfetch.tracking.watches.due import DAY
 
+DAY = timedelta(days=1)
+MEAN_SPREAD = 1.125
+"""How much longer than its rhythm the time between two checks is on average."""
 SHARE = 0.25
 _MAX_STRETCH = 365.0
 
 _Key = TypeVar("_Key")
+
+_STRETCHES = "(SELECT CAST(value AS jsonb) FROM facts WHERE name = 'stretch')"
+
+_NOTE_HELD = text("""
+INSERT INTO facts (name, value) VALUES ('held back', :held)
+ON CONFLICT (name) DO UPDATE SET value = excluded.value WHERE facts.value <> excluded.value
+""")
 
 _NOTE = text("""
 INSERT INTO facts (name, value) SELECT 'stretch', CAST(:stretch AS text)
@@ -96,6 +106,23 @@ def store_stretches(
     factors = {str(person): factor for person, factor in found.items()}
     factors |= {watch_key(*watch): factor for watch, factor in (by_domain or {}).items()}
     connection.execute(_NOTE, {"stretch": json.dumps(factors, sort_keys=True)})
+
+
+def stretch_of(person: str, every: str, domain: str = "NULL") -> str:
+    """Return SQL for the factor by which a share stretches a rhythm, which is null for a watch.
+
+    That of watches can always be stretched, and with a provider any other too. There a large
+    domain has a factor of its own.
+    """
+    return f"""coalesce(CASE WHEN {every} IS NULL OR EXISTS (SELECT FROM quota) THEN CAST(coalesce(
+        {_STRETCHES} ->> ({person} || ' ' || {domain}), {_STRETCHES} ->> CAST({person} AS text)
+    ) AS float8) END, 1)"""
+
+
+def note_held_back(connection: Connection, people: Collection[int], per_day: int | None) -> None:
+    """Store who has used their share for now, and the daily allowance that the schedule keeps."""
+    held = {"people": sorted(set(people)), "per_day": per_day}
+    connection.execute(_NOTE_HELD, {"held": json.dumps(held)})
 
 
 def watch_key(user_id: int, domain: str) -> str:

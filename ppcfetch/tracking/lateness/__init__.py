@@ -1,0 +1,4 @@
+"""Which watches are late, why, and what helps.
+
+Start at `lateness`, then read `late_reasons`.
+"""
