@@ -113,7 +113,8 @@ def script_at(connection: Connection, address: str) -> AdContent | None:
     row = connection.execute(_SCRIPT_AT, {"address": address}).one_or_none()
     if row is None:
         return None
-    said = {name: getattr(row, name) for name in _WORDS} | {"sitelinks": tuple(row.sitelinks)}
+    said = {name: getattr(row, name) for name in _WORDS}
+    said["sitelinks"] = tuple(row.sitelinks)
     picture = row.hash and Picture(row.body, row.width, row.height, row.hash, row.look)
     return AdContent(Words(**said), picture)
 

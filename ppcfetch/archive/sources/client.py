@@ -82,7 +82,7 @@ class ProviderClient(ArchiveClient, ABC):
 
         `stop_within` is how long requests may still take after `hurry`.
         """
-        defaults = {"deadline": source.deadline, "control_memory": _CONTROL_MEMORY}
+        defaults: dict[str, Any] = {"deadline": source.deadline, "control_memory": _CONTROL_MEMORY}
         super().__init__(source.address, **(defaults | options))
         self.source = source
         self._key = key

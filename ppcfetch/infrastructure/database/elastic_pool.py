@@ -70,7 +70,8 @@ class ElasticPool(Pool):
 
     def recreate(self) -> "ElasticPool":
         """Return an empty pool with the same arguments and listeners."""
-        options = self._options | {"_dispatch": self.dispatch, "growth_delay": self._growth_delay}
+        options = self._options.copy()
+        options.update(_dispatch=self.dispatch, growth_delay=self._growth_delay)
         return ElasticPool(self._creator, self._size, self._timeout, self._idle_seconds, **options)
 
     def dispose(self) -> None:

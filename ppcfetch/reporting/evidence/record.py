@@ -130,7 +130,8 @@ def merge(
 
 def _words(values: Mapping[str, Any]) -> Words:
     known = {name: values[name] for name in _WORDS if values.get(name)}
-    return Words(**known | {"sitelinks": tuple(known.get("sitelinks", ()))})
+    known["sitelinks"] = tuple(known.get("sitelinks", ()))
+    return Words(**known)
 
 
 def _current(row: Row[Any]) -> Version:
