@@ -19,6 +19,8 @@ class DeathWatch:
     def __init__(self, ports: WorkerPorts) -> None:
         self.is_in_doubt = False
         """In this look a holder had no session but a sign of life, which may be about to expire."""
+        self.needs_second_look = False
+        """In this look a holder seemed dead, but not yet for long enough."""
         self._presence = ports.presence
         self._signs = ports.signs_of_life
         self._clock = ports.clock
@@ -28,7 +30,7 @@ class DeathWatch:
     def begin_look(self) -> None:
         """Forget every absence that the last look did not see."""
         self._earlier, self._since = self._since, {}
-        self.is_in_doubt = False
+        self.is_in_doubt = self.needs_second_look = False
 
     def abandoned(self, deliveries: Sequence[Delivery]) -> list[Delivery]:
         """Expire the leases of dead processes, and return the deliveries that those still hold.
@@ -52,6 +54,7 @@ class DeathWatch:
             for absence in absences
             if absence.is_expired or asked - self._since[absence] >= GRACE_SECONDS
         ]
+        self.needs_second_look |= len(dead) < len(absences)
         if unexpired := [absence for absence in dead if not absence.is_expired]:
             self._presence.expire(unexpired)
             structlog.get_logger().info(

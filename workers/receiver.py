@@ -16,6 +16,7 @@ MAX_BLOCK = timedelta(seconds=2)
 _MIN_BLOCK = timedelta(milliseconds=10)
 _SOON = 0.25
 """The share of the time between two looks after which something that is awaited is tested again."""
+_MAX_HOLD_BACK_SECONDS = 2.0
 
 
 class Receiver:
@@ -30,6 +31,7 @@ class Receiver:
         self._limits = limits
         self._clock = ports.clock
         self._is_starting = True
+        self._hold_back_until: float | None = None
         self._look_at = self._clock.monotonic()
         self._seen_since: dict[Token, float] = {}
         self._look_every = min(limits.renew.total_seconds(), GRACE_SECONDS)
@@ -42,12 +44,30 @@ class Receiver:
         Raises: StreamUnavailable, DatabaseUnavailable.
         """
         try:
-            return self._recover(free) or self._deliveries.receive(free, self._until_next_look())
+            recovered = self._recover(free) or self._await_interrupted(free)
+            return recovered or self._deliveries.receive(free, self._until_next_look())
         except Unavailable:
             self._leases.needs_repair = True
             self._deaths.begin_look()
             self._look_at = -math.inf
             raise
+
+    def _await_interrupted(self, free: int) -> Sequence[Delivery]:
+        """At the start, hold back new jobs until a worker that seems dead has had its second look.
+
+        New jobs would otherwise fill every slot, and a worker without a free slot does not look.
+        """
+        if self._hold_back_until is None:
+            self._hold_back_until = self._clock.monotonic() + _MAX_HOLD_BACK_SECONDS
+        while (left := self._hold_back_until - self._clock.monotonic()) > 0:
+            may_expire_in_time = self._deaths.is_in_doubt and left > GRACE_SECONDS
+            if not (self._deaths.needs_second_look or may_expire_in_time):
+                break
+            self._clock.sleep(min(self._until_next_look().total_seconds(), left))
+            if claimed := self._recover(free):
+                return claimed
+        self._hold_back_until = -math.inf
+        return ()
 
     def _until_next_look(self) -> timedelta:
         left = timedelta(seconds=self._look_at - self._clock.monotonic())

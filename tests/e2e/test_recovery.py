@@ -152,6 +152,25 @@ def test_the_successor_of_the_only_worker_does_not_wait_for_the_lease(deployment
 
 
 @pytest.mark.proof
+def test_a_restarted_worker_takes_its_interrupted_jobs_before_those_that_wait(deployment):
+    deployment.settings |= AN_HOUR | {"PPCFETCH_BULK_SECONDS": "3600"}
+    deployment.behave(latency_ms=500)
+    domains = [f"ads-{200_000 + number}.example" for number in range(8)]
+    deployment.ask(*domains[:4], reason=REASONS["bulk"])
+    holder = deployment.start_worker("bulk", threads=4)
+    for domain in domains[:4]:
+        deployment.wait_for_pages(domain, 2)
+    deployment.ask(*domains[4:], reason=REASONS["bulk"])
+
+    holder.kill()
+    wait_until(lambda: "is dead" in deployment.run("status")[1], describe="both servers know")
+    successor = deployment.start_worker("bulk", threads=4)
+
+    wait_until(lambda: len(successor.events("lease.taken")) >= 4, describe="its threads are busy")
+    assert sorted(event["subject"] for event in successor.events("lease.taken")[:4]) == domains[:4]
+
+
+@pytest.mark.proof
 def test_a_job_that_is_taken_over_waits_for_the_rate_limit(deployment):
     """The killed worker's request has used up the only permit of an hour."""
     deployment.settings |= AN_HOUR | {"PPCFETCH_ARCHIVE_REQUESTS_PER_SECOND": "0.0002"}

@@ -112,8 +112,13 @@ workers/sign_of_life.py
 + self._leases.all()
 workers/receiver.py
 * a delivery that nobody works on is recovered (unit/workers/test_receiver.py)
-- return self._recover(free) or self
-+ return self
+- recovered = self._recover(free) or self
++ recovered = self
+* a restarted worker takes its interrupted jobs first (unit/workers/test_deaths.py)
+-  or self._await_interrupted(free)
+* only a worker that starts holds back new jobs (unit/workers/test_deaths.py)
+- self._hold_back_until = -math.inf
++ self._hold_back_until = None
 * a delivery whose job has a heartbeat is left (unit/workers/test_receiver.py)
 - return [one for one in old if one.job_id not in held]
 + return old

@@ -74,11 +74,69 @@ def test_the_job_of_a_dead_process_is_leased_at_the_second_look(reason):
     assert held.lease.recovered_from == holder.ports.holder.consumer
 
 
-def test_a_successor_also_looks_twice():
-    stage, holder, _, _ = one_job_and_a_rescuer()
+def four_jobs_run_and_four_wait():
+    stage = Stage()
+    ask_for(stage, 8)
+    holder = stage.worker()
+    for held in holder.lease(4):
+        next(filter(None, holder.begin(held)))
+    return stage, holder
+
+
+def wait_and_jobs(stage, worker, free=4):
+    """Let a worker ask for jobs once; return how many seconds that took, and the jobs' IDs."""
+    began = stage.clock.now
+    jobs = [held.lease.job.id for held in worker.lease(free)]
+    return round(stage.clock.now - began, 2), jobs
+
+
+def test_a_successor_looks_twice_and_takes_the_interrupted_jobs_before_new_ones():
+    stage, holder = four_jobs_run_and_four_wait()
+    die(stage, holder)
+    successor = stage.worker()
+
+    assert wait_and_jobs(stage, successor) == (1, [1, 2, 3, 4])
+    assert wait_and_jobs(stage, successor) == (0, [5, 6, 7, 8])
+
+
+@pytest.mark.parametrize(
+    ("is_cut_off", "expected"), [(False, (1.75, [1, 2, 3, 4])), (True, (1, [5, 6, 7, 8]))]
+)
+def test_a_quick_successor_gives_the_last_sign_of_life_a_second_to_expire(is_cut_off, expected):
+    stage, holder = four_jobs_run_and_four_wait()
+    sign_of(holder, is_cut_off=is_cut_off).renew()
     die(stage, holder)
 
-    assert seconds_until_lease(stage, stage.worker())[0] == 1
+    assert wait_and_jobs(stage, stage.worker()) == expected
+
+
+def test_new_jobs_are_held_back_once_and_for_two_seconds_at_most():
+    stage, holder = four_jobs_run_and_four_wait()
+    die(stage, holder)
+    stage.clock.on_sleep = lambda: holder.heartbeat.round(stopping=False)
+    successor = stage.worker()
+
+    assert [wait_and_jobs(stage, successor, 1) for _ in range(2)] == [(2, [5]), (0, [6])]
+
+
+def test_a_worker_that_started_beside_a_living_one_never_holds_back_new_jobs():
+    stage, holder = four_jobs_run_and_four_wait()
+    other = stage.worker()
+    at_start = wait_and_jobs(stage, other, 1)
+    die(stage, holder)
+    stage.pass_time(SECOND)
+
+    assert [at_start, wait_and_jobs(stage, other, 1)] == [(0, [5]), (0, [6])]
+
+
+def test_a_successor_does_not_wait_for_jobs_that_must_sit_out_their_lease():
+    stage, holder = four_jobs_run_and_four_wait()
+    die(stage, holder)
+    second = stage.worker()
+    second.lease(4)
+    die(stage, second)
+
+    assert wait_and_jobs(stage, stage.worker()) == (0, [5, 6, 7, 8])
 
 
 def test_a_process_that_has_not_noticed_its_lost_sessions_keeps_its_job_while_it_lives():
