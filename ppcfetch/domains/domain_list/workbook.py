@@ -11,6 +11,8 @@ from io import BytesIO
 from threading import Lock
 from zipfile import BadZipFile, ZipFile
 
+import structlog
+
 from ppcfetch.domains.domain_list import workbook_process
 from ppcfetch.domains.domain_list.free_text import may_have_domain
 from ppcfetch.domains.domain_list.rows import Row
@@ -36,6 +38,11 @@ _UNREADABLE = _(
     "This file is damaged, or it is no workbook. Save the sheet as CSV first;"
     " of a document, paste the text."
 )
+_OUR_ERROR = _(
+    "ppcfetch failed to read this workbook, and has logged its error. The file may be fine:"
+    " save the sheet as CSV instead."
+)
+_LOGGED_BYTES = 2000
 
 
 @dataclass(frozen=True, slots=True)
@@ -116,7 +123,11 @@ def _failure(code: int, said: bytes) -> NotText:
         return _too_large(_("{} MiB when unpacked").format(MAX_UNPACKED >> 20))
     if code < 0 or b"memory" in said.lower() or b"limit exceeded" in said:
         return _too_large(_("{} MiB of memory, also for empty cells").format(MAX_MEMORY >> 20))
-    return NotText(_UNREADABLE)
+    if code == workbook_process.DAMAGED:
+        return NotText(_UNREADABLE)
+    traceback = said[-_LOGGED_BYTES:].decode(errors="replace")
+    structlog.get_logger().error("workbook.reader_failed", error=traceback)
+    return NotText(_OUR_ERROR)
 
 
 def _too_large(limit: str) -> NotText:

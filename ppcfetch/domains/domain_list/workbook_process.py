@@ -12,16 +12,17 @@ import posixpath
 import re
 import resource
 import sys
+import zlib
 from bisect import bisect_left
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from io import BytesIO, StringIO
-from typing import NamedTuple
+from typing import Any, NamedTuple
 from xml.etree import ElementTree as ET
-from zipfile import ZipFile
+from zipfile import BadZipFile, ZipFile
 
-TOO_MANY_ROWS, TOO_MUCH_TEXT, LOCKED = 10, 11, 12
-"""Exit codes."""
+TOO_MANY_ROWS, TOO_MUCH_TEXT, LOCKED, DAMAGED = 10, 11, 12, 13
+"""Exit codes. An error in this program ends it with 1 and a traceback."""
 MAX_COLUMNS = 16_384
 
 _FORMULA = re.compile(r"""HYPERLINK\(\s*"([^"]+)"\s*[,;)]""", re.IGNORECASE)
@@ -47,8 +48,6 @@ class _Link(NamedTuple):
 
 def main(rows_left: int, text_left: int, memory: int) -> int:
     """Write the name, visibility, filled rows and links of each sheet; return the exit code."""
-    import python_calamine as calamine  # noqa: PLC0415 - only this process needs it
-
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
     with suppress(ValueError, OSError):  # not every system allows it
         resource.setrlimit(resource.RLIMIT_AS, (memory, memory))
@@ -75,9 +74,24 @@ def main(rows_left: int, text_left: int, memory: int) -> int:
             cells_with_links = [(*cell, address) for cell, address in linked.items()]
             sheet = [name, is_hidden, sorted(rows.items()), cells_with_links]
             sys.stdout.write(json.dumps(sheet) + "\n")
-    except calamine.PasswordError:
-        return LOCKED
+    except BaseException as error:  # noqa: BLE001 - a panic of calamine is no Exception
+        return _exit_code(error)
     return 0
+
+
+def _exit_code(error: BaseException) -> int:
+    """Return the exit code for a fault of the file, and raise any other error again."""
+    import python_calamine as calamine  # noqa: PLC0415 - only this process needs it
+
+    if isinstance(error, calamine.PasswordError):
+        return LOCKED
+    # The other subclasses of CalamineError mean that we have called the library wrongly.
+    damage = {calamine.CalamineError, calamine.XmlError, calamine.ZipError, OSError, EOFError}
+    damage |= {calamine.WorksheetNotFound, BadZipFile, zlib.error, ET.ParseError}
+    if type(error) not in damage and type(error).__name__ != "PanicException":
+        raise error
+    sys.stderr.write(str(error))
+    return DAMAGED
 
 
 def _sheets(content: bytes) -> Iterator[tuple[str, bool, _Rows, list[_Link]]]:
@@ -88,17 +102,26 @@ def _sheets(content: bytes) -> Iterator[tuple[str, bool, _Rows, list[_Link]]]:
         return
     book = calamine.CalamineWorkbook.from_filelike(BytesIO(content))
     links = _zipped_links(content) if content.startswith(b"PK") else _xls_links(content)
+    # From 0.12 on, calamine wants to be asked for merged cells, and refuses that for ods.
+    has_ranges, options = not _is_ods(content), dict[str, Any]()
+    if hasattr(calamine, "MergedCellsNotLoaded"):
+        options["load_merged_cells"] = has_ranges
     for sheet in book.sheets_metadata:
         if sheet.typ == calamine.SheetTypeEnum.WorkSheet:
-            cells = book.get_sheet_by_name(sheet.name)
+            cells = book.get_sheet_by_name(sheet.name, **options)
+            ranges = cells.merged_cell_ranges if has_ranges else None
             every = cells.to_python(skip_empty_area=False)
             merged = [
                 _Link(range(top + 1, bottom + 2), range(left, left + 1), "", is_merged=True)
-                for (top, left), (bottom, _right) in cells.merged_cell_ranges or ()
+                for (top, left), (bottom, _right) in ranges or ()
             ]
             rows = ((line, [*map(str, row)]) for line, row in enumerate(every, 1) if any(row))
             is_hidden = sheet.visible != calamine.SheetVisibleEnum.Visible
             yield sheet.name, is_hidden, rows, links.get(sheet.name, []) + merged
+
+
+def _is_ods(content: bytes) -> bool:
+    return content.startswith(b"PK") and "content.xml" in ZipFile(BytesIO(content)).namelist()
 
 
 def _merged(rows: dict[int, list[str]], links: list[_Link]) -> Iterator[tuple[int, int, str]]:
@@ -215,8 +238,8 @@ def _xml_sheets(xml: bytes) -> Iterator[tuple[str, bool, _Rows, list[_Link]]]:
             if any(_attribute(part, "display") == "false" for part in element):
                 hidden_styles.add(_attribute(element, "name"))
         elif _name(element) in {"table-row", "Row"}:
-            line = int(_attribute(element, "Index") or line)
-            lines = range(line, line + int(_attribute(element, "number-rows-repeated") or 1))
+            line = _number(element, "Index", line)
+            lines = range(line, line + _number(element, "number-rows-repeated", 1))
             if cells := _xml_cells(element, lines, links):
                 rows.append((lines, cells))
             line = lines.stop
@@ -235,8 +258,8 @@ def _xml_cells(row: ET.Element, lines: range, links: list[_Link]) -> list[str]:
     cells: list[str] = []
     place = 0
     for cell in row:
-        place = int(_attribute(cell, "Index") or place + 1) - 1
-        count = int(_attribute(cell, "number-columns-repeated") or 1)
+        place = _number(cell, "Index", place + 1) - 1
+        count = _number(cell, "number-columns-repeated", 1)
         places = range(min(place, MAX_COLUMNS - 1), min(place + count, MAX_COLUMNS))
         parts = [part for part in cell if _name(part) in {"p", "Data"}]
         if text := "\n".join("".join(part.itertext()) for part in parts):
@@ -246,10 +269,10 @@ def _xml_cells(row: ET.Element, lines: range, links: list[_Link]) -> list[str]:
             links.append(_Link(lines, places, address))
         elif address := _in_formula(_attribute(cell, "formula") or _attribute(cell, "Formula")):
             links.append(_Link(lines, places, address, is_formula=True))
-        below = int(_attribute(cell, "MergeDown") or 0)
-        if (height := int(_attribute(cell, "number-rows-spanned") or below + 1)) > 1:
+        below = _number(cell, "MergeDown", 0)
+        if (height := _number(cell, "number-rows-spanned", below + 1)) > 1:
             links.append(_Link(range(lines[0], lines[0] + height), places, "", is_merged=True))
-        place += count + int(_attribute(cell, "MergeAcross") or 0)
+        place += count + _number(cell, "MergeAcross", 0)
     return cells
 
 
@@ -274,6 +297,13 @@ def _name(element: ET.Element) -> str:
 def _attribute(element: ET.Element, name: str) -> str:
     """Return an attribute in whichever namespace: those differ between versions of a format."""
     return next((value for key, value in element.items() if key.rpartition("}")[2] == name), "")
+
+
+def _number(element: ET.Element, name: str, default: int) -> int:
+    try:
+        return int(_attribute(element, name) or default)
+    except ValueError:
+        raise ET.ParseError(f"{name} is no number") from None
 
 
 if __name__ == "__main__":

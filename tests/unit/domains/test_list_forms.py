@@ -11,6 +11,7 @@ from zipfile import ZipFile
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
+from structlog.testing import capture_logs
 
 from ppcfetch.domains.domain_list import DomainList
 from ppcfetch.domains.domain_name import DomainName
@@ -276,6 +277,30 @@ def test_a_hidden_sheet_is_only_offered():
 def test_a_stray_cell_in_the_far_corner_cannot_end_the_process(corner):
     with pytest.raises(NotText, match="too large: the limit is 768 MiB of memory"):
         Read(xlsx(Sheet={"A1": "fir.example", corner: "x"}))
+
+
+@pytest.mark.parametrize(
+    "book",
+    [
+        lambda: ods(Sheet=[BOTH]).replace(b"content.xml", b"missing.xml"),
+        lambda: excel_xml(Sheet=[BOTH])[:-20],
+        lambda: excel_xml(Sheet=[BOTH]).replace(b"<Row>", b'<Row ss:Index="x">'),
+    ],
+)
+def test_a_damaged_workbook_is_called_so(book):
+    with pytest.raises(NotText, match="This file is damaged"):
+        Read(book())
+
+
+def test_a_library_that_has_changed_is_logged_and_not_blamed_on_the_file(tmp_path, monkeypatch):
+    change = "import python_calamine; del python_calamine.SheetTypeEnum"
+    (tmp_path / "sitecustomize.py").write_text(change)
+    monkeypatch.setenv("PYTHONPATH", str(tmp_path))
+
+    with capture_logs() as logs, pytest.raises(NotText, match="The file may be fine"):
+        Read(xlsx(Sheet=[BOTH]))
+
+    assert "no attribute 'SheetTypeEnum'" in logs[0]["error"]
 
 
 def test_the_unpacked_size_is_checked_before_unpacking():
