@@ -286,6 +286,7 @@ def test_a_stray_cell_in_the_far_corner_cannot_end_the_process(corner):
         lambda: excel_xml(Sheet=[BOTH])[:-20],
         lambda: excel_xml(Sheet=[BOTH]).replace(b"<Row>", b'<Row ss:Index="x">'),
     ],
+    ids=["no sheets", "cut off", "no number"],
 )
 def test_a_damaged_workbook_is_called_so(book):
     with pytest.raises(NotText, match="This file is damaged"):
