@@ -1384,7 +1384,10 @@ CREATE TABLE domains (
     agreed_ads bigint DEFAULT 0 NOT NULL,
     continued_at timestamp with time zone,
     doubted_from timestamp with time zone,
-    partly_read_at timestamp with time zone
+    partly_read_at timestamp with time zone,
+    early_count bigint,
+    early_count_day date,
+    is_early_count_exact boolean DEFAULT false NOT NULL
 );
 
 COMMENT ON COLUMN domains.domain IS 'registrable domain as A-label, or the ID of an advertiser that is checked as a whole';
@@ -1414,6 +1417,10 @@ COMMENT ON COLUMN domains.continued_at IS 'when the schedule last continued a ch
 COMMENT ON COLUMN domains.doubted_from IS 'while a takedown is in doubt: the ads last shown since then raised the doubt';
 
 COMMENT ON COLUMN domains.partly_read_at IS 'until a check is complete: when one last stopped with only the newest ads';
+
+COMMENT ON COLUMN domains.early_count IS 'running ads that an incomplete check has found; meaningless once checked_at is set';
+
+COMMENT ON COLUMN domains.is_early_count_exact IS 'false: early_count is a lower bound';
 
 CREATE VIEW check_sizes AS
  SELECT domains.domain,

@@ -39,6 +39,8 @@ class Size:
     """Until a check is complete: the `mark` of the checks that have stopped."""
     tried_pages: int = 0
     """The most pages that a check has lately read in vain, if more than one, with none complete."""
+    early_count: int | None = None
+    """Until a check is complete: the running ads, if a check has read beyond them."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -113,6 +115,16 @@ def price_short_check(size: Size, reach: WalkScope) -> Price:
         return price_check(size, reach.without_full_checks)
     until, most = size.partly_read_mark - reach.overlap, size.ordinary
     return Price(FetchKind.REFRESH, until, 1, ceiling=most, ordinary=most, unattended=most)
+
+
+def estimate_regular_check(size: Size, reach: WalkScope) -> int:
+    """Return the searches of a domain's usual short check, once the domain has been read whole.
+
+    For a partly read domain without an exact count this is an upper bound: all its ads may run.
+    """
+    if size.early_count is not None:
+        return size.early_count // PAGE_SIZE + 1
+    return price_check(size, reach.without_full_checks).estimate
 
 
 def estimate_rest(size: Size, stopped: Fetch) -> int:

@@ -13,7 +13,7 @@ from ppcfetch.catalogue.titles import read_titles
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import WalkScope
 from ppcfetch.fetching.refresh.postgres.spending import read_sizes
-from ppcfetch.fetching.refresh.price import Size, price_check
+from ppcfetch.fetching.refresh.price import Size, estimate_regular_check, price_check
 from ppcfetch.tracking.scope import WANTED
 from ppcfetch.tracking.shares.demands import read_demands, read_domain_demands
 from ppcfetch.tracking.shares.domain_shares import Demand, DomainShares
@@ -78,7 +78,7 @@ def describe_watch_cost(
     cost = sum(_searches_a_month(one, every, reach) for one in sizes)
     share = _read_share(connection, user_id, every, quota)
     words = _("Watching costs about {} searches a month today, and more with more ads.")
-    if any(one.checked_at is None and one.ads for one in sizes):  # All of those ads may be running.
+    if any(size.ads and size.checked_at is None and size.early_count is None for size in sizes):
         words = _("Watching costs up to {} searches a month today, and more with more ads.")
     limit = _LIMIT.format(number(int(share)))
     watched = read_domain_demands(connection, every, quota, user_id).get(user_id, {})
@@ -106,13 +106,13 @@ def _read_share(
 
 
 def _searches_a_month(size: Size, every: timedelta, reach: WalkScope) -> float:
-    short = price_check(size, reach.without_full_checks).estimate
+    short = estimate_regular_check(size, reach)
     checks, beyond_short = _MONTH / every / MEAN_SPREAD, price_check(size, _FULL).estimate - short
     return short * checks + max(beyond_short, 0) * min(_MONTH / reach.full_every, checks)
 
 
 def _demand_of(size: Size, every: timedelta, reach: WalkScope) -> Demand:
-    cost = price_check(size, reach.without_full_checks).estimate
+    cost = estimate_regular_check(size, reach)
     return Demand(DAY / every / MEAN_SPREAD, cost, every / DAY)
 
 

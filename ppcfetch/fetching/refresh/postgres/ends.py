@@ -10,6 +10,7 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.fetching.refresh.fetch import WALK, FetchState, Shrinkage, outcome_of
+from ppcfetch.fetching.refresh.postgres.early_counts import store_early_count
 from ppcfetch.fetching.refresh.postgres.missing_ads import judge_check, running_from
 from ppcfetch.infrastructure.database.driver import Raw, ask, driver
 from ppcfetch.queue.job import ACTIVE, JobState
@@ -178,6 +179,8 @@ def _end(raw: Raw, over: Sequence[Any], *, saw_all: bool) -> None:
     }
     finished_at = dict(ask(raw, _END_FETCHES, ended).fetchall())
     for row, state, size in zip(over, states, sizes, strict=True):
+        if state is not FetchState.DONE and row.checked_at is None and row.found:
+            store_early_count(raw, row.id)
         if state is FetchState.DONE and not size.shrunk:
             check = CompleteCheck(
                 domain=row.domain,

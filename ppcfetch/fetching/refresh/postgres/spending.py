@@ -40,13 +40,13 @@ LIMIT_CODES = [str(limit) for limit in PAYER_LIMITS]
 # A stopped check proves nothing about the next one if the archive has fewer ads now.
 _SIZES = text("""
 SELECT asked.domain, clock_timestamp() AS now, mark, walked_at, checked_at, ads, agreed_ads,
-    short_requests, doubted_from, partly_read_ads, partly_read_mark, tried_pages
+    short_requests, doubted_from, partly_read_ads, partly_read_mark, tried_pages, early_count
 FROM unnest(CAST(:domains AS text[])) AS asked (domain)
 LEFT JOIN LATERAL (SELECT * FROM check_sizes WHERE domain = asked.domain OFFSET 0) sizes ON true
 LEFT JOIN LATERAL (
     SELECT ads AS partly_read_ads, (
         SELECT max(start_mark) FROM fetches WHERE domain = asked.domain AND needs_consent
-    ) AS partly_read_mark
+    ) AS partly_read_mark, CASE WHEN is_early_count_exact THEN early_count END AS early_count
     FROM domains WHERE domain = asked.domain AND partly_read_at IS NOT NULL OFFSET 0
 ) partly ON true
 LEFT JOIN LATERAL (

@@ -1,0 +1,13 @@
+"""Keep the number of running ads that an incomplete first check has found."""
+
+from pathlib import Path
+
+from alembic import op
+
+revision = "0075"
+down_revision = "0074"
+
+
+def upgrade() -> None:
+    script = Path(__file__).with_suffix(".sql").read_text(encoding="utf-8")
+    op.get_bind().exec_driver_sql(script, execution_options={"no_parameters": True})

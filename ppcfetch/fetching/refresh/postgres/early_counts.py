@@ -1,0 +1,86 @@
+"""Store a domain's early count when a first check ends incomplete, and read it for pages."""
+
+from collections.abc import Collection, Mapping
+from dataclasses import asdict
+
+from sqlalchemy import Connection, text
+
+from ppcfetch.archive.ad_codes import FORMATS
+from ppcfetch.archive.wire.page import PAGE_SIZE
+from ppcfetch.days import LAG, PACIFIC
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.fetching.refresh.early_count import EarlyCount, choose_count, has_read_all_running
+from ppcfetch.infrastructure.database.driver import Raw, ask
+
+# A walk in a later lap has finished its first: to the archive's end, or as far as was asked.
+_FOUND_BY_CHECK = b"""
+SELECT fetches.domain, fetches.pages, day, running.stored, running.found,
+    early_count, early_count_day, is_early_count_exact,
+    CASE WHEN NOT in_order THEN NULL
+        WHEN NOT checkpoint ? 'lap' THEN CAST(checkpoint ->> 'oldest' AS timestamptz)
+        ELSE coalesce(fetches.until, 'epoch')
+    END AS reached,
+    coalesce((
+        SELECT written_at FROM page_log
+        WHERE job_id = jobs.id AND page = running.found / %(page_size)s + 1
+            AND NOT checkpoint ? 'restarted'
+    ), fetches.finished_at) - started_at AS took
+FROM fetches JOIN domains USING (domain) JOIN jobs ON jobs.id = job_id,
+    CAST(started_at AT TIME ZONE %(zone)s AS date) AS day,
+    LATERAL (
+        SELECT count(*) AS stored, count(*) FILTER (WHERE last_fetch_id = fetches.id) AS found
+        FROM ads
+        WHERE format = ANY(CAST(%(formats)s AS smallint[])) AND domain = fetches.domain
+            AND last_shown >= CAST(day - %(lag)s AS timestamp) AT TIME ZONE %(zone)s
+            AND (first_shown >= CAST(day + 1 AS timestamp) AT TIME ZONE %(zone)s) IS NOT true
+    ) running
+WHERE fetches.id = %(fetch)s AND started_at IS NOT NULL
+"""
+
+_STORE = b"""
+UPDATE domains
+SET early_count = %(ads)s, early_count_day = %(day)s, is_early_count_exact = %(is_exact)s
+WHERE domain = %(domain)s
+"""
+
+# No count is stored while the first check is under way, or if an earlier release has ended it.
+_COUNTS = text("""
+SELECT domain, known.day, is_early_count_exact AS is_exact, coalesce(early_count, (
+    SELECT CAST(sum(ended) AS bigint) FROM ad_days
+    WHERE domain = domains.domain AND advertiser_id = '' AND day >= known.day - :lag
+)) AS ads
+FROM domains, LATERAL (
+    SELECT coalesce(early_count_day, (
+        SELECT CAST(max(coalesce(finished_at, now())) AT TIME ZONE :zone AS date) FROM fetches
+        WHERE domain = domains.domain AND found > 0
+    )) AS day
+) known
+WHERE domain = ANY(CAST(:domains AS text[])) AND checked_at IS NULL AND ads > 0
+""")
+
+_CALENDAR = {"zone": PACIFIC.key, "lag": LAG.days}
+
+
+def store_early_count(raw: Raw, fetch_id: int) -> None:
+    """Count the running ads of a check that has just ended. The caller has locked its domain."""
+    values = {"fetch": fetch_id, "formats": sorted(FORMATS), "page_size": PAGE_SIZE, **_CALENDAR}
+    if (check := ask(raw, _FOUND_BY_CHECK, values).fetchone()) is None:
+        return
+    is_exact = has_read_all_running(check.day, check.reached, check.took)
+    found = EarlyCount(check.found if is_exact else check.stored, check.day, is_exact)
+    stored = None
+    if check.early_count_day:
+        stored = EarlyCount(check.early_count, check.early_count_day, check.is_early_count_exact)
+    ask(raw, _STORE, {"domain": check.domain, **asdict(choose_count(stored, found, check.pages))})
+
+
+def read_early_counts(
+    connection: Connection, domains: Collection[DomainName]
+) -> Mapping[DomainName, EarlyCount]:
+    """Return the counts of the domains without a complete check, except for "at least 0"."""
+    rows = connection.execute(_COUNTS, {"domains": list(map(str, domains)), **_CALENDAR})
+    return {
+        DomainName(row.domain): EarlyCount(row.ads, row.day, row.is_exact)
+        for row in rows
+        if row.ads or row.is_exact
+    }
