@@ -2686,10 +2686,13 @@ COMMENT ON COLUMN visits.seen_position IS 'the last event that the person has se
 CREATE TABLE watch_agreements (
     user_id bigint NOT NULL,
     domain text NOT NULL COLLATE "C",
-    agreed_at timestamp with time zone DEFAULT now() NOT NULL
+    agreed_at timestamp with time zone DEFAULT now() NOT NULL,
+    goes_first boolean DEFAULT false NOT NULL
 );
 
 COMMENT ON TABLE watch_agreements IS 'the first check of the domain may use the share of this watcher';
+
+COMMENT ON COLUMN watch_agreements.goes_first IS 'the check may delay the other watches of this watcher; releases before 0.12.0 promised that it would not';
 
 CREATE TABLE watch_notices (
     user_id bigint NOT NULL,
