@@ -194,7 +194,7 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
     "ppcfetch.content.window": _now_in("ppcfetch.retired.content", "lock_content", "forget_others"),
     "web.rendering.facts": _now_in("ppcfetch.retired.change_words", "sum_up_rivals"),
     "ppcfetch.activity.change_words": _now_in(
-        "ppcfetch.retired.change_words", "describe_just_ended", "remark_on_count"
+        "ppcfetch.retired.change_words", "describe_just_ended", "remark_on_count", "tell_difference"
     ),
     "ppcfetch.tracking.news.reading.act_reading": {
         "without_strangers_acts": "ppcfetch.retired.acts"
@@ -329,6 +329,9 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
         **_now_in("ppcfetch.retired.messages", "compose", "is_worth_telling"),
         "MAX_LINES": 5,
     },
+    "ppcfetch.reporting.messages.running_ads": _now_in(
+        "ppcfetch.retired.messages", "with_biggest_difference"
+    ),
     "ppcfetch.reporting.messages.retired": "ppcfetch.retired.messages",
     "ppcfetch.following.wording_queue": "ppcfetch.tracking.phrases.postgres.wording_queue",
     "ppcfetch.reporting.messages.webhook_data": _now_in("ppcfetch.retired.messages", "domain_data"),

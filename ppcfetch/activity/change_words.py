@@ -12,7 +12,6 @@ from babel.lists import format_list
 
 from ppcfetch.activity.comparison import (
     Comparison,
-    compare,
     is_count_outdated,
     is_whole_month,
     rounded,
@@ -21,8 +20,7 @@ from ppcfetch.activity.comparison import (
 from ppcfetch.activity.levels import Activity, is_big_difference
 from ppcfetch.activity.thresholds import MONTH, RUNNING, SETTLED, STRAY_SHARE, WEEK
 from ppcfetch.archive.ad import AdFormat
-from ppcfetch.days import ACTIVE
-from ppcfetch.words import LOCALE, _, day_in_words, days_in_words, isolate, number
+from ppcfetch.words import LOCALE, _, day_in_words, days_in_words, number
 from ppcfetch.words import day as format_day
 
 LATE_ADS_NOTE = _("Google lists new ads late, so the counts of the last 14 days may still rise.")
@@ -99,23 +97,6 @@ def describe_formats(activity: Activity, numbers: Comparison) -> str:
         for name, ads in shifted_formats(activity, numbers).items()
     ]
     return str(format_list(shifts, locale=LOCALE))
-
-
-def tell_difference(name: str, activity: Activity, last: date, today: date) -> str:
-    """Return the numbers of the 30 days up to `last` as a sentence, if they differ much.
-
-    The sentence takes the place of "no major news".
-    """
-    first = last - ACTIVE + _DAY
-    numbers = compare(activity, first, last)
-    if formats := describe_formats(activity, numbers):
-        return _("At {}, {}.").format(isolate(name), formats)
-    if not numbers.difference:
-        return ""
-    dated, remark = date_count(activity, first, last, today), remark_on(activity, numbers, today)
-    before = (", {}" if numbers.direction else " ({})").format(describe_before(numbers))
-    figures = describe_count(numbers).lower() + dated + before + (str(remark) and f"; {remark}")
-    return (_("{} had {}.") if dated else _("{} has {}.")).format(isolate(name), figures)
 
 
 def remark_on(activity: Activity, numbers: Comparison, today: date) -> _Remark:

@@ -1,15 +1,22 @@
-"""What 0.9.0 offered about the words beside a count of running ads."""
+"""What earlier releases offered about the words beside a count of running ads."""
 
 from collections.abc import Sequence
-from datetime import date
+from datetime import date, timedelta
 from typing import NamedTuple
 
-from ppcfetch.activity.change_words import describe_before, remark_on
+from ppcfetch.activity.change_words import (
+    date_count,
+    describe_before,
+    describe_count,
+    describe_formats,
+    remark_on,
+)
 from ppcfetch.activity.comparison import compare
 from ppcfetch.activity.levels import Activity, is_big_difference
 from ppcfetch.activity.thresholds import RUNNING
+from ppcfetch.days import ACTIVE
 from ppcfetch.reporting.reports.facts import Facts
-from ppcfetch.words import _, plural
+from ppcfetch.words import _, isolate, plural
 
 
 class _Remark(NamedTuple):
@@ -58,3 +65,17 @@ def sum_up_rivals(rivals: Sequence[Facts]) -> str:
         plural(len(known), "{} rival", "Together, {} rivals"),
         plural(started, "{} new ad", "{} new ads") if started else _("no new ads"),
     )
+
+
+def tell_difference(name: str, activity: Activity, last: date, today: date) -> str:
+    """Return the numbers of the 30 days up to `last` as a sentence, if they differ much."""
+    first = last - ACTIVE + timedelta(days=1)
+    numbers = compare(activity, first, last)
+    if formats := describe_formats(activity, numbers):
+        return _("At {}, {}.").format(isolate(name), formats)
+    if not numbers.difference:
+        return ""
+    dated, remark = date_count(activity, first, last, today), remark_on(activity, numbers, today)
+    before = (", {}" if numbers.direction else " ({})").format(describe_before(numbers))
+    figures = describe_count(numbers).lower() + dated + before + (str(remark) and f"; {remark}")
+    return (_("{} had {}.") if dated else _("{} has {}.")).format(isolate(name), figures)

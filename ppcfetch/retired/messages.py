@@ -2,18 +2,23 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from datetime import UTC, datetime, tzinfo
+from datetime import UTC, date, datetime, tzinfo
 from typing import Any
 
-from sqlalchemy import Engine
+from sqlalchemy import Connection, Engine
 
+from ppcfetch.activity.store import read_activity
+from ppcfetch.catalogue.titles import read_titles
 from ppcfetch.days import archive_day
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.messages.coverage import Coverage
 from ppcfetch.reporting.messages.finding import prepare
 from ppcfetch.reporting.messages.layout import Item, choose, lay_out, standing_event, worded
 from ppcfetch.reporting.messages.notice import MAX_DOMAINS, MAX_FINDINGS, MAX_NAMES, Notice
+from ppcfetch.reporting.messages.running_ads import read_differences
 from ppcfetch.reporting.messages.subscriptions import Subscription
 from ppcfetch.reporting.messages.webhook_data import advertisers_data, finding_data
+from ppcfetch.retired.change_words import tell_difference
 from ppcfetch.retired.news import DomainNews
 from ppcfetch.retired.news_words import events_in, is_warning, said
 from ppcfetch.tracking.brands.news import BrandNews
@@ -140,6 +145,20 @@ def find_news(
 ) -> tuple[Notice | None, datetime]:
     """Return what to say, None for nothing, and the moment until which everything is said."""
     return prepare(database, subscription, is_test=is_test)[:2]
+
+
+def with_biggest_difference(
+    connection: Connection, notice: Notice, subscription_id: int, today: date
+) -> Notice:
+    """Open a notice that has no update with the numbers that differ most, if any differ much."""
+    _size, name = max(read_differences(connection, subscription_id, today), default=(0, ""))
+    if not name:
+        return notice
+    domain = DomainName(name)
+    title, activity = read_titles(connection, [domain]), read_activity(connection, [domain])
+    lead = tell_difference(title[domain], activity[name], today, today)
+    named = (*notice.advertisers, *filter(None, [domain.advertiser_id]))
+    return replace(notice, subject=lead.removesuffix("."), lead=lead, advertisers=named)
 
 
 AT_ONCE = BATCH

@@ -632,9 +632,9 @@ ppcfetch/reporting/messages/writing.py
 - if notice.more_data:
 + if False:
 ppcfetch/reporting/messages/coverage.py
-* what cannot be read is not called nothing new (unit/reporting/messages/test_notice.py)
-- if quiet < count:
-+ if False:
+* what cannot be read is not called checked (unit/reporting/messages/test_notice.py)
+- if checked >= count:
++ if checked:
 ppcfetch/tracking/news/rows/ranking.py
 * new ads of somebody else are a warning (contract/tracking/over_time/test_crowded_year.py)
 - and event.kind in _PAYING

@@ -69,4 +69,4 @@ def _summary(fetch: Fetch, events: Sequence[event.Event], *, is_oldest: bool) ->
             _("only {} found").format(count_ads(fetch.found)) if fetch.found else _("no ads found")
         )
     older = plural(fetch.new, "{} more ad stored", "{} more ads stored")
-    return older if fetch.new else _("nothing new")
+    return older if fetch.new else _("no new ads")

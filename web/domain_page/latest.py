@@ -35,7 +35,7 @@ class _NewsCard:
     ad: StoredAd | None
     """An ad of the event that can be seen."""
     is_major: bool
-    """Whether the card tells an update of the 30 days. Without any, they are called quiet."""
+    """Whether the card tells an update of the 30 days."""
 
 
 def is_rival_of(viewer: int | None, domain: DomainName) -> bool:

@@ -13,7 +13,6 @@ from flask import (
     url_for,
 )
 
-from ppcfetch.activity.change_words import tell_difference
 from ppcfetch.archive.only_country import no_ads_note
 from ppcfetch.archive.postgres.quota import read_quota
 from ppcfetch.catalogue.figures import Shown
@@ -228,7 +227,6 @@ def _render(page: DomainPage, selection: Selection, *, is_update: bool = False) 
         country_options=country_options(),
         latest=latest,
         more_news=more_news,
-        tell_difference=partial(_tell_difference, page, selection.query.on),
         wording_limit=describe_wording_limit(site().previews, active),
         is_quiet=partial(_is_quiet, page),
         year=page.ads and _year(page, selection.query.on, marks),
@@ -241,11 +239,6 @@ def _is_quiet(page: DomainPage, last_shown: datetime | None) -> bool:
     """Return whether an ad had ended at its domain's last check, or was not shown lately."""
     has_ended = last_shown and page.as_of and page.as_of.has_ended(last_shown)
     return bool(has_ended) or is_quiet(last_shown)
-
-
-def _tell_difference(page: DomainPage, on: date | None) -> str:
-    today = archive_day(page.now)
-    return tell_difference(page.title, page.activity, on or today, today) if page.activity else ""
 
 
 def _marks(page: DomainPage, viewer: int | None) -> Sequence[Event]:

@@ -98,7 +98,7 @@ def _facts(found: Overview) -> Mapping[str, object]:
     is_told = not found.opening and (some.page == 1 or changed)
     standout = tell_standout(among, names) if is_told else None
     return {
-        "opening": "" if changed and standout else _tell_opening(found),
+        "opening": _tell_opening(found),
         "in_figures": standout[1] if standout else "",
         "facts_of": some,
         "idle": {domain for domain, one in some.facts.items() if one.running_ads == 0},
@@ -118,10 +118,7 @@ def _by_state(offers: Sequence[Offer]) -> Mapping[OfferState, Sequence[Offer]]:
 
 
 def _tell_opening(found: Overview) -> str:
-    """Return the biggest row as a sentence, or that the period has no row."""
+    """Return the biggest row as a sentence, if the period has a row."""
     if row := found.opening:
         return tell_move(row) or with_one_full_stop(f"{describe_row(row)}.")
-    if found.events:
-        return ""
-    is_partial = found.is_unfinished or None in found.trends.values()
-    return _("No major news so far.") if is_partial else _("No major news.")
+    return ""

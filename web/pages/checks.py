@@ -101,7 +101,7 @@ def _outcome(page: CheckPage) -> str:
         older = plural(fetch.new, "{} older ad", "{} older ads")
         return _("{} that the previous check, on {}, did not find.").format(older, day(page.before))
     if not page.new.count:
-        return _("Nothing new since the previous check, on {}.").format(day(page.before))
+        return _("No new ads since the previous check, on {}.").format(day(page.before))
     new = plural(page.new.count, "{} new ad", "{} new ads")
     return _("{} since the previous check, on {}.").format(new, day(page.before))
 

@@ -199,7 +199,9 @@ def _summary(
         tell_row(domain, one, edits.wording_of(one))
         for (domain, _is_mention), one in biggest.items()
         if domain in rivals[:_NAMED]
-    ] or _without_changes(report, facts)
+    ]
+    if not first and _key_of_figures(report) not in report.left_out:
+        first = [_in_figures(report, facts)]
     others, used = rivals[_NAMED:], [one for one in report.brand_uses if one.ads]
     more = (
         plural(
@@ -228,30 +230,12 @@ def _summary(
     return [*([one] for one in first), *filter(None, [counted])]
 
 
-def _without_changes(
-    report: CompetitorReport, facts: Mapping[DomainName, ShownFacts]
-) -> list[Clause]:
-    """Return the first sentences of a report without a major change.
-
-    It is called quiet only if all rivals were checked and read, and no row was left out.
-    """
-    rivals = [one for one in report.shops if one.domain != report.brief.client]
-    is_known = bool(rivals) and all(one.is_read and one.domain in facts for one in rivals)
-    is_steady = is_known and all(facts[one.domain].is_steady for one in rivals)
-    figures = [] if _key_of_figures(report) in report.left_out else [_in_figures(report, facts)]
-    has_gaps = report.choices or report.more_shops or report.is_unfinished
-    if report.brief.is_concise and is_steady and not has_gaps:
-        quiet = _("Your rivals held steady: we saw no major change in their ads, prices or offers.")
-        return [Clause((quiet,), _rivals_except(report, ())), *figures]
-    return figures
-
-
 def _in_figures(report: CompetitorReport, facts: Mapping[DomainName, ShownFacts]) -> Clause:
     """Return the figures of the rival that stands out, or else the client's.
 
     A rival with an unticked row is passed over, since its figures may tell the same story.
     """
-    client = report.brief.client
+    client, source = report.brief.client, _("Our source is Google’s public archive.")
     passed_over = {client} | {
         rival.domain
         for rival in report.choices
@@ -260,13 +244,13 @@ def _in_figures(report: CompetitorReport, facts: Mapping[DomainName, ShownFacts]
     rivals = {domain: shown for domain, shown in facts.items() if domain not in passed_over}
     if report.brief.with_acts and (standout := tell_standout(rivals, report.names)):
         domain, sentence = standout
-        told = tell_figures(sentence, facts[domain])
+        told = tell_figures(f"{sentence} {source}", facts[domain])
         return replace(told, grounds=[domain.name, *told.grounds])
     own = facts.get(client)
     if own is None or not own.figure:
         return Clause((_("There are no figures for your site in this period."),))
     sentence = _("Your site had {}.") if own.dated else _("Your site has {}.")
-    return tell_figures(sentence.format(own.phrase), own)
+    return tell_figures(f"{sentence.format(own.phrase)} {source}", own)
 
 
 def _describe_rivals_without_rows(
@@ -289,11 +273,7 @@ def _describe_rivals_without_rows(
             words = _("{} advertised in this period.").format(name)
         else:
             words = _("We have no ads of {} to show.").format(name)
-        is_quiet = shown.is_steady and not (
-            shown.caveat or domain in changed or report.is_unfinished
-        )
-        quiet = _("We saw no major change.") if is_quiet and numbers.ads else ""
-        sentences[domain] = tell_figures(f"{words} {quiet}".strip(), shown)
+        sentences[domain] = tell_figures(words, shown)
     return sentences
 
 

@@ -4,10 +4,16 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, tzinfo
 
-from ppcfetch.catalogue.words import count_followed
 from ppcfetch.reporting.messages.notice import MAX_NAMES, Notice, isolate
+from ppcfetch.reporting.messages.rhythm import Rhythm
 from ppcfetch.tracking.news.words.descriptions import name_day
 from ppcfetch.words import _, number, plural, with_one_full_stop
+
+_SUBJECTS = {
+    Rhythm.WEEKLY: _("Your week: {}"),
+    Rhythm.DAILY: _("Your day: {}"),
+    Rhythm.AT_ONCE: _("Your update: {}"),
+}
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,9 +36,12 @@ class Coverage:
     unread: Sequence[str] = ()
     """The names of those without news so far, whose ads were checked but are not all read."""
     has_lesser: bool = False
-    """Whether some domains have changed without an update, so that "the others" is unclear."""
+    """Has no effect any more."""
     last_checks: Mapping[str, datetime | None] = field(default_factory=dict, hash=False)
     """By name, the last check of each `unchecked` one; None if it has had none."""
+    checked_with_news: int = 0
+    """The domains that were checked since, and have news, however minor."""
+    rhythm: Rhythm = Rhythm.AT_ONCE
 
     @property
     def newly_failing(self) -> Sequence[str]:
@@ -41,8 +50,18 @@ class Coverage:
 
     @property
     def has_checks(self) -> bool:
-        """Whether any domain without news was checked since the notification before."""
-        return bool(self.quiet_domains or self.quiet_advertisers or self.unread)
+        """Whether any domain was checked since the notification before."""
+        return self._checked > 0
+
+    @property
+    def neutral_subject(self) -> str:
+        """The subject of a notification that no event heads."""
+        return _SUBJECTS[self.rhythm].format(plural(self.followed, "{} company", "{} companies"))
+
+    @property
+    def _checked(self) -> int:
+        without_news = self.quiet_domains + self.quiet_advertisers + len(self.unread)
+        return without_news + self.checked_with_news
 
     def is_recent(self, when: datetime) -> bool:
         """Return whether a time lies between the notification before and this one."""
@@ -50,27 +69,16 @@ class Coverage:
 
     def notes(self) -> tuple[str, ...]:
         """Return the sentences that follow the news."""
-        return (*(() if self.has_lesser else self._quiet()), *self._gaps())
+        return tuple(self._gaps())
 
     def notice(self) -> Notice:
-        """Return a notification without news."""
-        words = self._nothing()
+        """Return a notification that tells what was checked, and never that nothing happened."""
+        lead = self._describe_checks()
         if self.newly_failing:
-            words = _("{} cannot be checked.").format(isolate(self.newly_failing[0]))
-        return Notice(words.removesuffix("."), words, notes=tuple(self._gaps()))
-
-    def _quiet(self) -> Iterator[str]:
-        count = self.quiet_domains
-        if self.quiet_advertisers:
-            yield _("Nothing is new for {}.").format(count_followed(count, self.quiet_advertisers))
-        elif count and (self.failing or self.unread):
-            yield plural(
-                count, "Nothing new on {} other domain.", "Nothing new on {} other domains."
-            )
-        elif count:
-            yield plural(
-                count, "Nothing new on your other domain.", "Nothing new on your other {} domains."
-            )
+            lead = _("{} cannot be checked.").format(isolate(self.newly_failing[0]))
+        elif self.has_checks:
+            return Notice(self.neutral_subject, lead, notes=self.notes())
+        return Notice(lead.removesuffix("."), lead, notes=self.notes())
 
     def _gaps(self) -> Iterator[str]:
         if self.unchecked:
@@ -100,35 +108,31 @@ class Coverage:
             return _("Not checked since {}: {}.").format(day, names)
         return _("Not checked yet: {}.").format(names)
 
-    def _nothing(self) -> str:
-        """Return that nothing is new, as far as that is known."""
-        count, quiet = self.followed, self.quiet_domains
+    def _describe_checks(self) -> str:
+        count, checked = self.followed, self._checked
         if not count:
             return _("There are no domains to tell you about yet.")
-        if self.quiet_advertisers:
-            return next(self._quiet())
-        if self.unread and not quiet:
-            return _("No news so far, but not all ads are read.")
+        if checked >= count:
+            return plural(
+                count,
+                "We checked the company you follow.",
+                "We checked the {} companies you follow.",
+            )
+        if checked:
+            words = _("We checked {} of the {} companies you follow.")
+            return words.format(number(checked), number(count))
         if self.has_advertisers:
             return _("Not everything that you follow was checked.")
-        if not quiet and not self.failing:
+        if not self.failing:
             return plural(
                 count,
                 "The domain you follow was not checked.",
                 "None of your {} domains was checked.",
             )
-        if not quiet:
-            return plural(
-                count,
-                "The domain you follow could not be checked.",
-                "None of your {} domains could be checked.",
-            )
-        if quiet < count:
-            return _("Nothing is new on {} of your {} domains.").format(
-                number(quiet), number(count)
-            )
         return plural(
-            count, "Nothing is new on the domain you follow.", "Nothing is new on your {} domains."
+            count,
+            "The domain you follow could not be checked.",
+            "None of your {} domains could be checked.",
         )
 
     def _day(self, when: datetime) -> str:

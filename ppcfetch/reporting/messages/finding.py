@@ -37,17 +37,14 @@ from ppcfetch.reporting.messages.layout import (
     choose,
     describe_left_out,
     describe_lesser,
+    has_lead,
     lay_out,
     standing_event,
     worded,
 )
 from ppcfetch.reporting.messages.notice import MAX_DOMAINS, MAX_FINDINGS, Notice, isolate
 from ppcfetch.reporting.messages.rhythm import Rhythm, is_time_zone
-from ppcfetch.reporting.messages.running_ads import (
-    read_differences,
-    with_biggest_difference,
-    with_running_ads,
-)
+from ppcfetch.reporting.messages.running_ads import with_running_ads
 from ppcfetch.reporting.messages.scope import ALERTS, DOMAINS, HAS_EVENTS, IS_UNTOLD
 from ppcfetch.reporting.messages.subscriptions import Channel, Subscription, describe_rhythm
 from ppcfetch.reporting.messages.watch_notes import read_watch_notes
@@ -227,11 +224,8 @@ class _Draft:
         if not (is_due or coverage.newly_failing or stoppages):
             return None
         is_quiet = not (self._has_news or coverage.newly_failing or stoppages)
-        if items or stoppages:
-            coverage = self._with_differences(coverage)
         if items and (self._has_news or is_quiet):
-            notice = self._laid_out()
-            notice = replace(notice, notes=(*notice.notes, *coverage.notes()))
+            notice = self._laid_out(coverage)
         elif stoppages:
             subject = _("Something has stopped working") if of_site else self._watches.subject
             notice = Notice(subject, stoppages[0], is_warning=bool(of_site or self._watches.late))
@@ -242,8 +236,6 @@ class _Draft:
         else:
             notice = coverage.notice()
         today = archive_day(self.now)
-        if is_quiet and self._is_weekly_digest and (items or coverage.has_checks):
-            notice = with_biggest_difference(self._connection, notice, self._subscription.id, today)
         full = _("The alert for {} is full. Choose less common words.")
         notes = (full.format(one.domain) for one in self._alerts if one.is_full)
         notice = replace(
@@ -260,18 +252,6 @@ class _Draft:
         if is_weekly:
             notice = with_running_ads(self._connection, notice, self._subscription.id, today)
         return notice if notice.list_name else self._with_list_name(notice)
-
-    @property
-    def _is_weekly_digest(self) -> bool:
-        return self._subscription.choice.rhythm is Rhythm.WEEKLY and not self._is_for_program
-
-    def _with_differences(self, coverage: Coverage) -> Coverage:
-        """Return a coverage that does not call the other domains quiet if their numbers differ."""
-        if coverage.has_lesser or not self._is_weekly_digest:
-            return coverage
-        today, told = archive_day(self.now), self._told_domains
-        differences = read_differences(self._connection, self._subscription.id, today, told)
-        return replace(coverage, has_lesser=any(differences))
 
     def _stoppages(self) -> Sequence[str]:
         """Return what has stopped. Without news, that is worth one notification a day."""
@@ -362,7 +342,7 @@ class _Draft:
         lists = read_lists_of(self._connection, self._viewer, domains)
         return {domain: plain(name) for domain, (_id, name) in lists.items()}
 
-    def _laid_out(self) -> Notice:
+    def _laid_out(self, coverage: Coverage) -> Notice:
         chosen = choose(self._items)
         [events] = self._news.detailed([item.event for item in chosen])
         rivals = read_rivals(self._connection, self._viewer, [event.domain for event in events])
@@ -375,13 +355,16 @@ class _Draft:
         left_out = sum(is_update(item.event) and not item.is_standing for item in rest)
         is_digest = not (self._is_for_program or self._subscription.choice.rhythm is Rhythm.AT_ONCE)
         notice = lay_out(shown, left_out, is_digest=is_digest)
+        if coverage.followed and not has_lead(shown, is_digest=is_digest):
+            lead = coverage.notice().lead if coverage.has_checks else notice.lead
+            notice = replace(notice, subject=coverage.neutral_subject, lead=lead)
         if warnings := sum(is_warning(one.event) and not one.is_standing for one in rest):
             among = plural(warnings, ", with {} warning", ", with {} warnings")
             notice = replace(notice, more=notice.more + among)
         has_updates = any(map(is_update, events))
         lesser = [one.event for one in rest if not (has_updates and is_routine(one.event))]
         notes = (*notice.notes, *describe_left_out(rest), describe_lesser(lesser))
-        return replace(notice, notes=tuple(filter(None, notes)))
+        return replace(notice, notes=(*filter(None, notes), *coverage.notes()))
 
     def _coverage(self) -> Coverage:
         domains, zone = self._domains, self._subscription.time_zone
@@ -403,8 +386,8 @@ class _Draft:
             self._items or self._watches.sentences
         ):
             return coverage  # It is about the latest checks, not about a period.
-        updated = {one.event.domain for one in self._items if is_update(one.event)}
         last_checks = dict(zip(domains.unchecked, domains.last_checks, strict=True))
+        told = set(self._told_domains).difference(self._failing)
         return replace(
             coverage,
             last_checks={titles[domain]: last_checks[domain.name] for domain in unchecked},
@@ -412,7 +395,8 @@ class _Draft:
             quiet_advertisers=advertisers,
             unchecked=sorted(titles[domain] for domain in unchecked),
             unread=sorted(titles[domain] for domain in unread),
-            has_lesser=not updated.issuperset(self._told_domains),
+            checked_with_news=sum(domain.name not in last_checks for domain in told),
+            rhythm=Rhythm.WEEKLY if self._is_test else self._subscription.choice.rhythm,
         )
 
     @cached_property

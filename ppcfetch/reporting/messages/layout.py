@@ -162,17 +162,20 @@ def describe_left_out(items: Sequence[Item]) -> Iterator[str]:
         yield _("Updates that are only in your inbox: {}.").format("; ".join(names))
 
 
+def has_lead(items: Sequence[Item], *, is_digest: bool) -> bool:
+    """Return whether an item can head a notice. Ordinary new ads head no daily or weekly digest."""
+    events = [item.event for item in items]
+    return not (all(map(is_minor, events)) or (is_digest and all(map(is_routine, events))))
+
+
 def lay_out(items: Sequence[Item], left_out: int = 0, *, is_digest: bool = False) -> Notice:
     """Return a notice about some items. They are ranked, and have their words.
 
     It begins with the worst. If that is about somebody who was reported before, a stranger who
-    is new follows at once and takes the subject. Ordinary new ads lead no daily or weekly digest.
+    is new follows at once and takes the subject.
     """
-    if all(is_minor(item.event) for item in items):
+    if not has_lead(items, is_digest=is_digest):
         return _with_rows(items, (), left_out)
-    if is_digest and all(is_routine(item.event) for item in items):
-        quiet = _with_rows(items, (), left_out)
-        return replace(quiet, subject=_("No major news"), lead=_("There was no major news."))
     first = items[0]
     newest = next(filter(_is_first_report, items), first) if _is_repeated(first) else first
     leads = [first] if newest is first else [first, newest]
@@ -200,8 +203,8 @@ def _with_rows(items: Sequence[Item], leads: Sequence[Item], left_out: int) -> N
     """Return a notice with the rows of some items, and with words for when none of them leads."""
     named = (one for item in items for one in (item.event.advertiser_id, item.event.domain.name))
     return Notice(
-        _("Only minor changes"),
-        _("There were only minor changes."),
+        _("Your update"),
+        _("Here is what the latest checks found."),
         sections=_sections(items, leads),
         notes=(DOUBT_NOTE,) if any(item.line.is_doubted for item in items) else (),
         more=plural(left_out, "See {} more update", "See {} more updates") if left_out else "",

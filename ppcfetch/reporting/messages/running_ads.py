@@ -13,7 +13,6 @@ from ppcfetch.activity.change_words import (
     describe_before,
     describe_formats,
     remark_on,
-    tell_difference,
 )
 from ppcfetch.activity.comparison import Comparison, compare, measure_difference
 from ppcfetch.activity.levels import Activity
@@ -40,15 +39,17 @@ _READER_OF_ALL_LISTS = text("SELECT user_id FROM subscriptions WHERE id = :id AN
 def with_running_ads(
     connection: Connection, notice: Notice, subscription_id: int, today: date
 ) -> Notice:
-    """Add the subscription's domains with the most running ads by list, and count the others."""
+    """Add the busiest domains and then those whose numbers differ most, and count the others."""
     followed: Sequence[str] = connection.scalars(_DOMAINS, {"id": subscription_id}).all()
     busiest = read_busiest(connection, followed, today, _ROWS)
     if not busiest:
         return notice
-    counted, titles = read_activity(connection, busiest), read_titles(connection, busiest)
-    lists = _read_lists(connection, subscription_id, busiest, is_headed=bool(notice.list_name))
+    differing = sorted(read_differences(connection, subscription_id, today, busiest), reverse=True)
+    domains = [*busiest, *(DomainName(name) for _size, name in differing[:_ROWS])]
+    counted, titles = read_activity(connection, domains), read_titles(connection, domains)
+    lists = _read_lists(connection, subscription_id, domains, is_headed=bool(notice.list_name))
     by_list: dict[tuple[int, str], list[RunningAds]] = {}
-    for domain in busiest:
+    for domain in domains:
         link = Link(isolate(titles[domain]), f"/domains/{domain.name}")
         activity, shown = counted[domain.name], lists[domain][:_LISTS]
         numbers = _compare(activity, today)
@@ -59,49 +60,41 @@ def with_running_ads(
         for list_id, heading in shown:
             row = RunningAds(link, activity.running_ads, change, heading, numbers.is_lower_bound)
             by_list.setdefault((list_id, heading), []).append(row)
-    rest = len(followed) - len(busiest)
-    more = plural(
-        rest,
-        "{} more has fewer running ads or no recent count.",
-        "{} more have fewer running ads or no recent count.",
-    )
     table = tuple(row for rows in by_list.values() for row in rows)
     late = LATE_ADS_NOTE if any(row.is_lower_bound for row in table) else ""
-    named = (one.name for one in busiest if one.advertiser_id)
+    named = (one.name for one in domains if one.advertiser_id)
+    more = _describe_rest(len(followed) - len(domains), len(differing[_ROWS:]))
     return replace(
         notice,
         running=table,
-        more_running=f"{more} {late}".strip() if rest else late,
+        more_running=" ".join((*more, late)).strip(),
         advertisers=tuple(sorted({*notice.advertisers, *named})),
     )
+
+
+def _describe_rest(domains: int, differing: int) -> Iterator[str]:
+    if domains:
+        yield plural(
+            domains,
+            "{} more has no recent count or is not among the ten busiest.",
+            "{} more have no recent count or are not among the ten busiest.",
+        )
+    if differing:
+        yield plural(
+            differing,
+            "That includes {} with a big difference, which did not fit.",
+            "That includes {} with big differences, which did not fit.",
+        )
 
 
 def read_differences(
     connection: Connection, subscription_id: int, today: date, without: Collection[DomainName] = ()
 ) -> Iterator[tuple[float, str]]:
-    """Yield the size of the difference and the name of each domain whose numbers differ much.
-
-    A fall by removal has size 0, so that one removal does not head the e-mails of two months.
-    """
+    """Yield the size of the difference and the name of each domain whose numbers differ much."""
     followed = map(DomainName, connection.scalars(_DOMAINS, {"id": subscription_id}))
     for name, activity in read_each_activity(connection, [*{*followed}.difference(without)]):
-        numbers = _compare(activity, today)
-        if size := measure_difference(activity, numbers):
-            yield 0 if numbers.is_fall_by_removal else size, name
-
-
-def with_biggest_difference(
-    connection: Connection, notice: Notice, subscription_id: int, today: date
-) -> Notice:
-    """Open a notice that has no update with the numbers that differ most, if any differ much."""
-    _size, name = max(read_differences(connection, subscription_id, today), default=(0, ""))
-    if not name:
-        return notice
-    domain = DomainName(name)
-    title, activity = read_titles(connection, [domain]), read_activity(connection, [domain])
-    lead = tell_difference(title[domain], activity[name], today, today)
-    named = (*notice.advertisers, *filter(None, [domain.advertiser_id]))
-    return replace(notice, subject=lead.removesuffix("."), lead=lead, advertisers=named)
+        if size := measure_difference(activity, _compare(activity, today)):
+            yield size, name
 
 
 def _read_lists(

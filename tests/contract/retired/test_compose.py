@@ -47,7 +47,7 @@ def said(*every: DomainNews) -> Notice:
         (news(new=3), "3 new ads for shop.example."),
         (news(gone=[payer("Eve")]), "The account Eve has shown no ad for shop.example"),
         (news(failing_since=NOW), "shop.example cannot be checked."),
-        (news(), "Nothing is new on the domain you follow."),
+        (news(), "We checked the company you follow."),
     ],
 )
 def test_the_first_sentence_says_what_matters(found: DomainNews, beginning: str) -> None:
@@ -64,11 +64,11 @@ def test_domains_that_were_not_checked_are_not_said_to_have_no_news() -> None:
 
     assert [text.splitlines()[0] for text in texts] == [
         "The domain you follow was not checked.",
-        "Nothing is new on 1 of your 2 domains.",
+        "We checked 1 of the 2 companies you follow.",
     ]
     for text in (*texts, some):
         assert "Not checked since 7 December: old.example." in text
-    assert "Nothing new on your other domain." in some
+    assert "other domain" not in some
 
 
 @pytest.mark.parametrize(

@@ -65,7 +65,7 @@ def test_one_without_ads_stays_known_as_long_as_its_check(site):
 
 
 @pytest.mark.parametrize(
-    ("age", "subject"), [(1, f"1 new ad by {NAME}"), (20, "Nothing is new for 1 advertiser")]
+    ("age", "subject"), [(1, f"1 new ad by {NAME}"), (20, "Your week: 1 company")]
 )
 def test_a_notification_does_not_call_it_a_domain_or_a_newcomer(site, age, subject):
     store(site, an_ad(age))

@@ -124,7 +124,7 @@ def test_checking_only_recent_ads_again_changes_nothing_about_the_others(site: S
     assert (counts["active"], counts["new"], counts["quiet"]) == (1, 1, 1)
     history = site.visitor().get(f"{ADDRESS}/history").text
     assert "First check: 2 ads" in history
-    assert "nothing new" in history
+    assert "no new ads" in history
 
 
 def test_half_a_domain_is_never_shown_as_a_whole_one(site: Site) -> None:

@@ -114,7 +114,7 @@ def test_a_list_shows_its_running_ads_and_which_check_is_missing(site, ada):
     site.run("INSERT INTO list_domains (list_id, domain) VALUES (5, 'unchecked.example')")
 
     assert "1 running ad" in calm
-    assert "No other news in this period." in calm
+    assert "No entries for this period." in calm
     assert "Its ads have not all been counted yet" in in_sight(ada, "/lists/5")
 
 

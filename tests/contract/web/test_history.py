@@ -83,7 +83,7 @@ def test_a_takedown_is_the_headline_everywhere_until_ads_return(site, worker):
         assert option_counts(browser, page) == counts
         assert lines(browser, page, "#running b, #ads") == ["0", "The last ads shown"]
         assert takedown in lines(browser, f"{page}/history", ".events li")[0]
-    assert "nothing new" not in lines(ada, f"{page}/history")[0]
+    assert "no new ads" not in lines(ada, f"{page}/history")[0]
     assert lines(ada, "/lists/5", ".lead") == [
         f"0 of 2 domains have running ads. Ads taken down: {GONE}."
     ]

@@ -20,7 +20,7 @@ from tests.contract.pages_rig import fetched
 from tests.contract.tracking.events.events_rig import SHOES
 from tests.contract.web import test_acts
 from tests.contract.web.test_acts import AGENCY, next_notice
-from tests.contract.web.test_every_kind import CLIENT, OAK, PLACES
+from tests.contract.web.test_every_kind import OAK, PLACES
 from tests.contract.web.test_offers import texts
 from tests.contract.web.test_running_ads import batch
 from tests.support.domain_page import latest_news
@@ -64,7 +64,6 @@ def test_a_cutback_leads_one_period_and_is_not_in_that_of_its_last_ads(
             address = f"{page}?from={rival.day(first)}&to={rival.day(last)}"
             whole, lead, *_others = texts(ada, address, "main, .lead")
             assert ("cut back" in lead, "cut back" in whole) == (place == "leads", bool(place))
-            assert not (place and ("held steady" in lead or "No major" in lead))
             assert place or "Cutback" not in whole
 
 
@@ -98,8 +97,7 @@ def test_an_account_that_returns_is_minor_only_at_a_rival(site, ada, rival, is_r
     [subject] = subjects_after_checks(site, rival, -7, 0)
 
     assert ("2 ads" in subject) is not is_rival
-    assert texts(ada, "/lists/5", "#opening")[0].startswith("No major news") is is_rival
-    assert bool(texts(ada, PAGE, "#quiet")) is is_rival
+    assert (texts(ada, "/lists/5", "#opening") == [""]) is is_rival
 
 
 def test_the_launch_of_a_returning_account_leads_everywhere(site, ada, rival):
@@ -143,14 +141,19 @@ def test_a_return_and_its_launch_head_one_mail(site, rival):
 
 
 def openings(site, ada, rival):
-    """Return what the weekly e-mail, the list, the report and *Latest* say of a rival."""
+    """Return what the weekly e-mail, the list and the report say of a rival."""
     site.run("UPDATE subscriptions SET even_if_nothing = true")
     subjects_after_checks(site, rival, 0)
     site.run("UPDATE subscriptions SET told_until = now() - interval '7 days'")
-    subject = next_notice(site).subject
+    notice = next_notice(site)
+    assert notice.subject == "Your week: 2 companies"
+    [row] = [row for row in notice.running if row.domain.path == PAGE]
+    in_table = f"{row.figure} running ads ({row.change})"
     report = texts(ada, "/lists/5/report", ".report .lead, .standing")
-    said = [subject, *texts(ada, "/lists/5", "#summary"), *report, *texts(ada, PAGE, "#latest")]
-    assert not re.search("(?i)no major|nothing|steady", " ".join(said))
+    said = [in_table, *texts(ada, "/lists/5", "#summary"), *report]
+    assert not re.search(
+        "(?i)no major|nothing|steady", " ".join(said + texts(ada, PAGE, "#latest"))
+    )
     return said
 
 
@@ -175,20 +178,6 @@ def test_a_change_of_formats_is_given_in_numbers(site, ada, rival):
 
     for words in openings(site, ada, rival):
         assert "text ads went from 20 to 0 and video ads went from 1 to 21" in words
-
-
-def test_an_update_elsewhere_does_not_call_a_fallen_domain_quiet(site, ada, rival):
-    fetched(site.engine, *batch(CLIENT, range(9), 400, 6), domain=CLIENT)
-    rival.runs(3, days(-500), by=OAK)
-    rival.checked(-7)
-    site.run("UPDATE subscriptions SET told_position = last_position()")
-    site.run("DELETE FROM preview_backlog")
-    rival.runs(9, days(-5), by=OAK)
-    rival.checked(0)
-
-    assert "Nothing new" not in str(next_notice(site).notes)
-    site.run("DELETE FROM domain_activity WHERE domain = :client", client=CLIENT)
-    assert "Nothing new" in str(next_notice(site).notes)
 
 
 @pytest.mark.parametrize(("small", "big"), [((2, 7), (100, 200)), ((3, 13), (60, 102))])
@@ -219,8 +208,8 @@ def test_ordinary_new_ads_lead_nothing(site, ada, rival):
     rival.runs(30, days(-500), by=OAK)
     rival.runs(2, days(-5), by=OAK)
 
-    assert subjects_after_checks(site, rival, -7, 0) == ["No major news"]
+    assert subjects_after_checks(site, rival, -7, 0) == ["Your week: 2 companies"]
     figures = "Shoes has 32 running ads (about 30 before)."
     assert texts(ada, "/lists/5", "#summary")[0].endswith(figures)
-    assert figures in texts(ada, "/lists/5/report", ".report :is(.lead, .highlights li)")
-    assert texts(ada, PAGE, "#quiet") == ["No major news in these 30 days."]
+    opening = texts(ada, "/lists/5/report", ".report :is(.lead, .highlights li)")
+    assert opening == [f"{figures} Our source is Google’s public archive."]

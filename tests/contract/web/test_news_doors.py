@@ -248,7 +248,7 @@ def test_a_glance_loses_nothing_and_marking_only_what_was_shown(site, ada):
 
     assert rows_of(shown) == [f"New ads {DOMAIN} +12"]
     assert rows_of(unread) == [f"New ads {DOMAIN} +5"]
-    assert (rows_of(empty), "Nothing new." in empty.text) == ([], True)
+    assert (rows_of(empty), "nothing to read" in empty.text) == ([], True)
     assert rows_of(page_of(ada, empty.select_one(".note a")["href"])) == rows_of(unread)
 
 

@@ -17,7 +17,6 @@ from tests.contract.web.test_acts import next_notice, read_everywhere
 from tests.contract.web.test_competitor_report import FORM, link_of, row_key
 from tests.contract.web.test_every_kind import OAK, PLACES
 from tests.contract.web.test_offers import texts
-from tests.support.links import store_as_earlier
 from tests.support.site import ADA, BOB
 from tests.support.stored_events import store_event
 
@@ -195,8 +194,6 @@ def test_the_box_of_many_price_changes_leaves_the_table_alone(site, ada, rival):
 
     assert "12 price" in row.sentence
     assert texts(site.visitor(), link, ".changes, #offers") == table
-    store_as_earlier(site, "edits = NULL")
-    assert "held steady" not in site.visitor().get(link).text
 
 
 def test_a_report_puts_the_counts_of_a_launch_that_is_over_in_the_past(ada, rival):
@@ -415,9 +412,9 @@ def test_a_domain_is_not_called_quiet_until_its_ads_are_read(site, ada, rival):
 
     rival.sweep()
 
-    assert unread.subject == "Nothing is new on 1 of your 2 domains"
+    assert unread.subject == "Your week: 2 companies"
     assert f"Not all ads are read, so news may be missing: {SHOES}." in unread.notes
-    assert next_notice(site).subject == "Nothing is new on your 2 domains"
+    assert next_notice(site).notes == ()
 
 
 def test_a_message_does_not_quote_an_unticked_offer(rival):

@@ -74,7 +74,7 @@ def test_a_page_opens_with_its_year_and_a_mark_leads_to_its_ads(ada):
     assert texts(ada, f"{address}?on=2020-01-01", "#running, .levels") == ["No figures"]
 
 
-def test_a_replaced_set_of_ads_is_not_followed_by_no_major_change(site):
+def test_a_replaced_set_of_ads_is_remarked_on_only_in_its_period(site):
     old, new = batch(LAUNCHER, range(22), 300, 64), batch(LAUNCHER, range(30, 52), 64)
     fetched(site.engine, *old, *new, domain=LAUNCHER)
     judge_now(site.engine)
@@ -85,7 +85,7 @@ def test_a_replaced_set_of_ads_is_not_followed_by_no_major_change(site):
     [replaced], [steady] = (texts(ada, report, ".standing") for report in (earlier, FORM))
 
     assert "22 replaced" in replaced
-    assert ["no major change" in words for words in (replaced, steady)] == [False, True]
+    assert steady.endswith("had 22 running ads (about 22 before).")
 
 
 def test_a_page_and_a_report_say_that_ads_can_be_hidden(ada):

@@ -124,7 +124,7 @@ def test_domains_without_news_share_a_line_with_the_reason(site: Site) -> None:
     for words, domain in lines:
         assert f'href="/domains/{domain}"' in page.partition(words)[2][:500], domain
     assert "first.example" in page.partition("when tracking began:")[2][:100]
-    assert "Nothing new." in page
+    assert "nothing to read" in page
     assert "could not be checked completely" in page
     assert 'name="domains" value="failing.example never.example old.example"' in page
 

@@ -48,7 +48,7 @@ def pass_a_quiet_week(site):
 def test_a_quiet_inbox_has_the_rows_of_the_list_and_the_way_to_its_report(site, ada):
     pass_a_quiet_week(site)
 
-    assert texts(ada, "/", ".lead") == ["Nothing new."]
+    assert texts(ada, "/", ".lead") == ["All caught up: there is nothing to read."]
     assert texts(ada, "/", ".timelines h3 span") == [LAUNCHER, CLIENT, STOPPED, STALE]
     assert sorted(texts(ada, "/", ".tally")) == sorted(texts(ada, "/lists/5", ".tally"))
     assert len(select(ada, "/", "a[href='/lists/5/report']")) == 1
@@ -86,8 +86,27 @@ def test_the_domains_without_a_row_are_counted(site, ada):
     assert texts(ada, "/", "#not-compared")[0].startswith("5 more have fewer running ads")
     assert texts(ada, "/?list=5", ".tally b") == ["53", "3", "0", "9"]
     assert [one.ads for one in notice.running] == [53, 3, 0, 10, 9, 8, 7, 6, 5, 4]
-    assert "1 more has fewer running ads" in write_text(notice, PLACES)
-    assert "1 more has fewer running ads" in write_html(notice, PLACES)
+    assert "1 more has no recent count or" in write_text(notice, PLACES)
+    assert "1 more has no recent count or" in write_html(notice, PLACES)
+
+
+def test_the_table_adds_the_ten_biggest_differences_and_counts_the_eleventh(site, ada):
+    for number in range(19):
+        domain = f"a{number}.example"
+        ads = batch(domain, range(8 + number), 400, 6 if number < 10 else 0)
+        fetched(site.engine, *ads, domain=domain)
+        site.services.watches.add(ADA.id, DomainName(domain))
+    count_queued(site.engine, timedelta(minutes=1))
+    send(ada, "/messages")
+
+    notice = next_notice(site)
+
+    fallen = [row.domain.words for row in notice.running if not row.ads]
+    assert fallen == [STOPPED, *(f"a{number}.example" for number in range(9, 0, -1))]
+    assert notice.more_running == (
+        "3 more have no recent count or are not among the ten busiest."
+        " That includes 1 with a big difference, which did not fit."
+    )
 
 
 @pytest.mark.parametrize("fields", [{"time": "daily"}, HOOK])

@@ -62,7 +62,7 @@ def test_the_weekly_message_has_the_right_three_names(reader: Reader, box: Mailb
     assert text.startswith("A new advertiser, ")
     assert "    Jackets Up to 60% Off\n    Only while stocks last!" in text
     assert not any(known in text + html for known in ("Bluebird Outdoor", "Harbour", "Quill"))
-    assert "Nothing new on your other domain." in text
+    assert "other domain" not in text
     assert "Summit &lt;b&gt;Resale" in html
     assert "<img" not in html
     assert mail["List-Unsubscribe"].strip("<>") in text

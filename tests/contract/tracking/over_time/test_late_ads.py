@@ -55,7 +55,7 @@ def test_a_late_ad_of_somebody_else_warns_everywhere_with_its_true_date(player, 
     assert re.search(warning, mail)
     for path in ("/", PAGE, player.list_path):
         assert re.search(warning, page_text(player.person.get(path))), path
-    assert "Nothing new" not in page_text(player.person.get(f"{PAGE}/fetches/2"))
+    assert "No new ads" not in page_text(player.person.get(f"{PAGE}/fetches/2"))
     assert new_ads(player.person) == [(str(late.first_day), 1)]
     assert new_ads(outsider) == ([(str(late.first_day), 1)] if age <= 30 else [])
     assert player.searches == {SHOP: 2}

@@ -101,7 +101,7 @@ def test_a_watch_keeps_up_with_growth_and_says_once_that_it_costs_more(start):
     assert "has run 500 ads" in told
     assert re.search(f"Watching has become dearer: {SHOP} now takes about [78] searches", told)
     assert "dearer" in site.ada.get("/").text
-    assert later.startswith("There were only minor changes."), "a program also gets the launch"
+    assert later.startswith("Here is what the latest checks"), "a program also gets the launch"
     assert ("dearer" in later, site.late()) == (False, "")
 
 

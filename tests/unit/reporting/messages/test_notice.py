@@ -9,6 +9,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.messages.coverage import Coverage
 from ppcfetch.reporting.messages.layout import Item, lay_out, worded
 from ppcfetch.reporting.messages.notice import Notice
+from ppcfetch.reporting.messages.rhythm import Rhythm
 from ppcfetch.reporting.messages.writing import Places, write_json, write_text
 from ppcfetch.tracking.brands.findings import Review
 from ppcfetch.tracking.brands.news import BrandNews
@@ -57,14 +58,27 @@ def test_the_first_sentence_says_what_matters(found, beginning):
 @pytest.mark.parametrize(
     ("followed", "values", "beginning"),
     [
-        (1, {"quiet_domains": 1}, "Nothing is new on the domain you follow."),
+        (1, {"quiet_domains": 1}, "We checked the company you follow."),
         (1, {"failing": {SHOP.name: NOW}}, "shop.example cannot be checked."),
         (1, {"unchecked": [SHOP.name]}, "The domain you follow was not checked."),
-        (2, {"unchecked": [SHOP.name], "quiet_domains": 1}, "Nothing is new on 1 of your 2 dom"),
+        (2, {"unchecked": [SHOP.name], "quiet_domains": 1}, "We checked 1 of the 2 companies"),
     ],
 )
-def test_only_checked_domains_are_said_to_have_no_news(followed, values, beginning):
+def test_a_notice_without_news_says_what_was_checked(followed, values, beginning):
     assert text_of(Coverage(THEN, NOW, UTC, followed, **values).notice()).startswith(beginning)
+
+
+@pytest.mark.parametrize(
+    ("rhythm", "period"),
+    [(Rhythm.WEEKLY, "week"), (Rhythm.DAILY, "day"), (Rhythm.AT_ONCE, "update")],
+)
+def test_a_neutral_subject_suits_the_rhythm(rhythm, period):
+    checked = {"quiet_domains": 1, "quiet_advertisers": 1, "checked_with_news": 1}
+
+    notice = Coverage(THEN, NOW, UTC, 6, unread=[SHOP.name], rhythm=rhythm, **checked).notice()
+
+    assert notice.subject == f"Your {period}: 6 companies"
+    assert notice.lead == "We checked 4 of the 6 companies you follow."
 
 
 def test_a_sentence_that_ends_with_a_name_has_one_full_stop():

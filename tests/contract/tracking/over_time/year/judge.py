@@ -404,5 +404,5 @@ def judge_message(model, subscription, received):
                 assert one["is_warning"] or account != "other", "somebody else is a warning"
             assert one["is_warning"] or not one["lost_ads"], "a takedown is a warning"
         if any(model.domains[name].failing for name in followed):
-            is_calm = "Nothing is new on your" in message["text"]
-            expect("what cannot be read is not called nothing new", is_calm, wanted=False)
+            claims_all = "We checked the " in message["text"]
+            expect("what cannot be read is not called checked", claims_all, wanted=False)
