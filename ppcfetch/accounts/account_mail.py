@@ -14,13 +14,14 @@ from sqlalchemy import Engine, Row, TextClause, text
 
 from ppcfetch.accounts.address_changes import AddressChanges
 from ppcfetch.accounts.links import LIFE, PasswordLinks, invitation_life
+from ppcfetch.accounts.mail_blame import is_recipients_fault, note_account_mail_sent
 from ppcfetch.accounts.passwords import INVITED, UNCONFIRMED
 from ppcfetch.accounts.undelivered import note_invitation
 from ppcfetch.accounts.users import Account, EmailAddress, Users
 from ppcfetch.errors import MessageNotSent, MessageRefused
 from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.infrastructure.database.releases import refuse_if_outdated
-from ppcfetch.infrastructure.mail import Mail, MailboxUnavailable, render
+from ppcfetch.infrastructure.mail import Mail, render
 from ppcfetch.tracking.scope import visible_to
 from ppcfetch.words import _, duration
 
@@ -81,7 +82,7 @@ WHERE id = (
         AND NOT EXISTS (SELECT FROM facts WHERE name = 'drill')
     ORDER BY attempts, id LIMIT 1 FOR UPDATE SKIP LOCKED
 )
-RETURNING id, email, is_new, is_invitation, attempts, change_id
+RETURNING id, email, is_new, is_invitation, attempts, change_id, created_at
 """).bindparams(first=FIRST_DELAY, longest=MAX_DELAY, age=GIVE_UP_AFTER)
 _END = text("DELETE FROM account_mail WHERE id = :id")
 _FAILED = text("UPDATE account_mail SET error = :error WHERE id = :id")
@@ -186,11 +187,14 @@ class AccountMail:
             send(mail)
         except (MessageNotSent, MessageRefused) as failure:
             error = _LIKE_TOKEN.sub("…", str(failure))
-            ours = None if isinstance(failure, MailboxUnavailable) else error
+            with translated(), self._engine.connect() as connection:
+                ours = None if is_recipients_fault(connection, failure, job.created_at) else error
             self._run(
                 _END if isinstance(failure, MessageRefused) else _FAILED, id=job.id, error=ours
             )
             return error
+        with translated(), self._engine.begin() as connection:
+            note_account_mail_sent(connection)
         return None
 
     def _account(self, job: Row[Any]) -> Account | None:

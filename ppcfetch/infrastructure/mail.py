@@ -43,19 +43,34 @@ PERMANENT = 500
 
 _LOCAL = re.compile(r'[^\s@"<>(),:;\\\[\]]+')
 _DOMAIN = re.compile(r"[\w-]+(?:\.[\w-]+)+|\[[0-9.]+\]", re.ASCII)
+_QUOTED_ADDRESS = re.compile(r"\S+@\S+|https?://\S+")
 _OUR_FAULT = re.compile(
-    # The status codes of RFC 3463 for the sender's address, a quota, and security or policy.
-    r"\A53[0458] |\A... 5\.(?:1\.[78]|4\.5|2\.25\d|7\.\d+) |storedrv\.submission"
+    # The status codes of RFC 3463 for the sender's address, a quota, and security. Servers give
+    # 5.7.1 for any reason.
+    r"\A53[0458] |\A... 5\.(?:1\.[78]|4\.5|2\.25\d|7\.(?!1 )\d+) |storedrv\.submission"
     r"|relay(?:ing| access)? (?:denied|not)|to relay|authenticat|\bsender\b|\bfrom.? (?:addr|head)"
-    r"|(?:not |un)verified|\b(?:spf|dkim|dmarc)\b|(?:sending|daily|hourly) (?:limit|quota)",
+    r"|(?:not |un)verified|\b(?:spf|dkim|dmarc)\b|(?:send|sending|daily|hourly) (?:limit|quota)",
     re.IGNORECASE,
 )
 """Refusals that come after the recipient is named, but that only an operator can end."""
-_THEIR_FAULT = re.compile(
+_UNKNOWN_USER = re.compile(
     r"\A(?!.*sender).*(?:(?:user|recipient) unknown|(?:unknown|no such) (?:user|recipient))",
     re.IGNORECASE,
 )
 """Some servers give these the status code of a policy."""
+_THEIR_FAULT = re.compile(
+    r"\A... #?[45]\.(?:1\.(?:[1236]|10)|2\.[12])\b|\A550 5\.4\.1 recipient|unroute?able address"
+    r"|(?:no such|unknown|invalid) (?:person|mailbox|recipient)"
+    r"|(?:mailbox|recipient) (?:is )?(?:full|busy|unavailable|disabled|not found|does not exist)",
+    re.IGNORECASE,
+)
+"""The status codes and the usual words for a wrong address, and for a closed or full mailbox."""
+_OUR_ACCOUNT = re.compile(
+    r"\A554 access denied|account|sending|quota|credits|(?<!size )limit|(?:not |un)authori[sz]ed",
+    re.IGNORECASE,
+)
+"""These words mean our account at a mail service, unless the reply blames the recipient."""
+_MAILBOX_BUSY = 450
 _ADVICE = {
     r"\b5\.(?:2\.252|7\.60)\b|SendAsDenied": (
         "Set PPCFETCH_MAIL_FROM to the mailbox that signs in, or give that one the Send As right."
@@ -86,6 +101,10 @@ _RELAY_PORT = 25
 
 class MailboxUnavailable(MessageNotSent):
     """Our server works, but this one recipient takes no mail at present."""
+
+
+class UnexplainedRefusal(MessageNotSent):
+    """The server's reply does not say whether it refuses this one recipient, or all our mail."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -234,12 +253,18 @@ def _refusal(
     problem = f"the mail server {server.host} refused it: {said}"
     if advice := next((say for one, say in _ADVICE.items() if re.search(one, said)), None):
         return MessageNotSent(f"{problem.rstrip('.')}. {advice}")
-    if not permanent or (_OUR_FAULT.search(said) and not _THEIR_FAULT.search(said)):
-        return MessageNotSent(problem)
-    if code >= PERMANENT:
-        return MessageRefused(problem)
-    is_of_mailbox = said.startswith(("450 ", "452 4.2."))
-    return MailboxUnavailable(problem) if is_of_mailbox else MessageNotSent(problem)
+    return _kind_of_refusal(code, said)(problem) if permanent else MessageNotSent(problem)
+
+
+def _kind_of_refusal(code: int, reply: str) -> type[MessageRefused | MessageNotSent]:
+    """Return the error for a reply to a recipient or a message. Only its words blame a person."""
+    words = _QUOTED_ADDRESS.sub("", reply)
+    is_ours = _OUR_FAULT.search(words)
+    if _UNKNOWN_USER.search(words) or (_THEIR_FAULT.search(words) and not is_ours):
+        return MessageRefused if code >= PERMANENT else MailboxUnavailable
+    if is_ours or _OUR_ACCOUNT.search(words):
+        return MessageNotSent
+    return UnexplainedRefusal if code >= PERMANENT or code == _MAILBOX_BUSY else MessageNotSent
 
 
 class _Policy(EmailPolicy):

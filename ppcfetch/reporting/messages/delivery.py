@@ -13,9 +13,10 @@ from functools import partial
 
 from sqlalchemy import Connection, Engine, text
 
+from ppcfetch.accounts.mail_blame import is_recipients_fault
 from ppcfetch.errors import MessageNotSent, MessageRefused, NotAllowedNow
 from ppcfetch.infrastructure.database.engine import translated
-from ppcfetch.infrastructure.mail import Mail, MailboxUnavailable, MailServer, send
+from ppcfetch.infrastructure.mail import Mail, MailServer, send
 from ppcfetch.queue.outcome import ATTEMPTS_IN_OUTAGE
 from ppcfetch.queue.postgres.kinds import Steps
 from ppcfetch.queue.worker_ports import Run
@@ -63,6 +64,7 @@ UPDATE subscriptions
 SET mail_failing_since = CASE WHEN :is_failing THEN coalesce(mail_failing_since, now()) END
 WHERE id = :id
 """)
+_QUEUED_AT = text("SELECT created_at FROM jobs WHERE id = :job")
 _PROBLEM = text("UPDATE subscriptions SET problem = :problem WHERE id = :id")
 _PAUSE = text("UPDATE subscriptions SET problem = :problem, next_at = NULL WHERE id = :id")
 # At once would mean to try a receiver that refuses every ten minutes.
@@ -154,16 +156,16 @@ def _send(
     try:
         outlet.deliver(subscription, notice, stored["id"])
     except (MessageNotSent, MessageRefused) as error:
+        is_ours = False
         if subscription.channel is Channel.MAIL and not is_test:
-            is_ours = not isinstance(error, (MessageRefused, MailboxUnavailable))
             with translated(), database.begin() as connection:
+                queued_at = connection.execute(_QUEUED_AT, {"job": job.id}).one().created_at
+                is_ours = not is_recipients_fault(connection, error, queued_at)
                 connection.execute(_MAIL_FAILING, {"id": subscription.id, "is_failing": is_ours})
         # Only the owner can repair a receiver, so no job dies and no operator is alarmed. The news
         # stays untold. Whoever waits for a test can try again.
-        is_final = isinstance(error, MessageRefused) or _is_hopeless(
-            error, subscription, job.attempts
-        )
-        if is_test or is_final:
+        is_final = isinstance(error, MessageRefused) or job.attempts + 1 >= ATTEMPTS_IN_OUTAGE
+        if is_test or (is_final and not is_ours):
             note = _PROBLEM if is_test else _PAUSE
             values = {"id": subscription.id, "problem": str(error)}
             steps.save(run, {}, write=lambda found: found.execute(note, values), ended=True)
@@ -181,12 +183,6 @@ def _send(
         held=stored.get("held", ()),
     )
     steps.save(run, {}, write=told, ended=True)
-
-
-def _is_hopeless(error: MessageNotSent, subscription: Subscription, attempts: int) -> bool:
-    """Return whether the last attempt has failed at the receiver, not at our own mail server."""
-    is_theirs = subscription.channel is Channel.WEBHOOK or isinstance(error, MailboxUnavailable)
-    return is_theirs and attempts + 1 >= ATTEMPTS_IN_OUTAGE
 
 
 def _note_told(

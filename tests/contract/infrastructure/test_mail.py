@@ -11,7 +11,14 @@ from urllib.parse import quote
 import pytest
 
 from ppcfetch.errors import MessageNotSent, MessageRefused
-from ppcfetch.infrastructure.mail import Mail, MailServer, parse_address, send
+from ppcfetch.infrastructure.mail import (
+    Mail,
+    MailboxUnavailable,
+    MailServer,
+    UnexplainedRefusal,
+    parse_address,
+    send,
+)
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.connections import poster
 from tests.support.servers.mail import CERTIFICATE, PASSWORD, USER, mailbox
@@ -71,13 +78,22 @@ def test_mail_arrives_as_written_and_encrypted_if_possible(way: dict[str, Any]) 
         ("550 The from address does not match a verified identity", MessageNotSent),
         ("550 5.1.0 Sender address rejected: User unknown in mailbox table", MessageNotSent),
         ("553 Sender is not allowed to relay emails", MessageNotSent),
+        ("554 Message rejected: Sending paused for this account.", MessageNotSent),
+        ("554 Access denied: User ads is not authorized to perform ses:Send", MessageNotSent),
+        ("552 Monthly quota exceeded", MessageNotSent),
+        ("450 mailbox unavailable: Mail send limit exceeded", MessageNotSent),
+        ("550 5.1.1 <sender@shop.example> is unknown here", MessageRefused),
+        ("452 4.2.2 The account that you tried to reach is over quota", MailboxUnavailable),
+        ("550 5.7.1 <accounts@shop.example>: Rejected by policy", UnexplainedRefusal),
     ],
 )
 def test_only_a_final_refusal_is_final(refusal: str, error: type[Exception]) -> None:
     with mailbox() as box:
         box.refusal = refusal
-        with pytest.raises(error, match=refusal):
+        with pytest.raises(error, match=refusal) as raised:
             send(server_at(box.port), NEWS)
+
+    assert raised.type is error
 
 
 @pytest.mark.parametrize(

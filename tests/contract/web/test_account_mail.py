@@ -87,6 +87,22 @@ def test_after_an_outage_one_mail_arrives_with_a_link_that_works(site):
     assert site.run("SELECT FROM account_mail") == []
 
 
+def test_an_oddly_refused_address_is_an_alarm_only_until_other_mail_goes_out(site):
+    queue = site.services.account_mail
+    with mailbox() as box:
+        box.refusal, box.refused_address = "550 Administrative prohibition", ADA.email
+        work = partial(queue.work, mailing(site, box).services.send_mail, SITE)
+        queue.request(EmailAddress(ADA.email), is_new=False)
+        work()
+        passes(site, "11 minutes")
+        assert box.refusal in lasting_failure(site.engine)
+
+        queue.request(EmailAddress("eve@new.example"), is_new=True)
+        work()
+
+    assert (box.recipients, lasting_failure(site.engine)) == (["eve@new.example"], None)
+
+
 def test_a_link_is_neither_stored_nor_logged_and_a_request_ends_after_a_day(site):
     queue, tokens = site.services.account_mail, []
 

@@ -30,10 +30,12 @@ class Mailbox:
     encrypted: list[bool] = field(default_factory=list)
     refusal: str = ""
     """If set, the answer to every message, such as ``550 no such person``."""
+    refused_address: str = ""
+    """If set, only messages to this address get the refusal."""
 
     async def handle_DATA(self, server: SMTP, _session: Session, envelope: Envelope) -> str:  # noqa: N802 -- as aiosmtpd calls it
         """Keep a message, or refuse it."""
-        if self.refusal:
+        if self.refusal and self.refused_address in {"", *envelope.rcpt_tos}:
             return self.refusal
         assert isinstance(envelope.content, bytes)
         mail = message_from_bytes(envelope.content, policy=default)

@@ -1,0 +1,38 @@
+"""Whether a mail has failed because of its recipient, or because of the site's mail server.
+
+Only the second raises an alarm. If a refusal does not say which it is, other people's mail decides.
+"""
+
+from datetime import datetime
+
+from sqlalchemy import Connection, text
+
+from ppcfetch.errors import MessageNotSent, MessageRefused
+from ppcfetch.infrastructure.mail import MailboxUnavailable, UnexplainedRefusal
+
+_NOTE_SENT = text("""
+INSERT INTO facts (name, value) VALUES ('account mail sent', CAST(now() AS text))
+ON CONFLICT (name) DO UPDATE SET value = excluded.value
+""")
+
+# Mail counts for a day only, because the server may have refused everything since.
+_IS_OTHER_MAIL_GOING_OUT = text("""
+SELECT greatest(
+    (SELECT CAST(value AS timestamptz) FROM facts WHERE name = 'account mail sent'),
+    (SELECT max(sent_at) FROM subscriptions WHERE channel = 'mail')
+) > greatest(:queued_at, now() - interval '1 day')
+""")
+
+
+def note_account_mail_sent(connection: Connection) -> None:
+    """Store that the mail server has just accepted a mail about an account."""
+    connection.execute(_NOTE_SENT)
+
+
+def is_recipients_fault(
+    connection: Connection, failure: MessageNotSent | MessageRefused, queued_at: datetime
+) -> bool:
+    """Return whether the failure of a mail, queued at this time, concerns only its address."""
+    if isinstance(failure, UnexplainedRefusal):
+        return bool(connection.scalar(_IS_OTHER_MAIL_GOING_OUT, {"queued_at": queued_at}))
+    return isinstance(failure, (MessageRefused, MailboxUnavailable))
