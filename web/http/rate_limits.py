@@ -43,14 +43,14 @@ KEYS = "{ppcfetch}:limit"
 
 
 def visitor_network() -> str:
-    """Return the visitor's address, or its /64 network for IPv6."""
+    """Return the visitor's address, or its /64 network for IPv6. ::ffff:192.0.2.1 is IPv4."""
     text = request.remote_addr or "unknown"
     try:
         address = ip_address(text)
     except ValueError:
         return text
     if isinstance(address, IPv6Address):
-        return str(ip_network((address, SITE_NETWORK_BITS), strict=False))
+        return str(address.ipv4_mapped or ip_network((address, SITE_NETWORK_BITS), strict=False))
     return text
 
 
