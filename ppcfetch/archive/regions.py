@@ -44,6 +44,8 @@ _OTHER_NAMES = {
     "US": ("United States of America",),
 }
 """Common names beside those that the site shows."""
+_PLACEHOLDER = re.compile(r"\W*(?:\w\s*[/\\]\s*\w|n[\W_]+a|[#<]na)\W*", re.IGNORECASE)
+"""Stands for a missing value, like n/a, n.a. or s/o, but would be a code without punctuation."""
 _QUOTED = 40
 
 
@@ -68,7 +70,7 @@ def parse_country(typed: str) -> str:
 
     Case, accents and punctuation do not matter. Raises: InvalidFilter, which quotes the text.
     """
-    if code := _codes_by_name().get(_name_key(typed)):
+    if (code := _codes_by_name().get(_name_key(typed))) and not _PLACEHOLDER.fullmatch(typed):
         return code
     problem = _("{} is not a country; use names or ISO codes, such as Germany, US or GB.")
     raise InvalidFilter(problem.format(repr(typed.strip()[:_QUOTED])))

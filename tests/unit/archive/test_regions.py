@@ -57,6 +57,12 @@ def test_anything_else_is_refused_by_name(typed: str) -> None:
         parse_country(typed)
 
 
+@pytest.mark.parametrize("typed", ["n/a", "#N/A", "n.a.", "N / A", "<NA>", "n/c", "s/o"])
+def test_a_placeholder_for_a_missing_value_is_no_country(typed: str) -> None:
+    with pytest.raises(InvalidFilter, match="is not a country"):
+        parse_country(typed)
+
+
 def test_only_two_letter_codes_need_no_comma_between_them() -> None:
     assert parse_countries("uk de, South Africa,, GBR") == ("GB", "DE", "ZA")
     with pytest.raises(InvalidFilter):
