@@ -17,8 +17,12 @@ _WITH_ARTICLE = frozenset(
 
 def parse_only_country(typed: str) -> str | None:
     """Return the ISO code of a typed country, or None for "all". Raises: InvalidFilter."""
-    is_all = typed.strip().lower() in {"", "all", "all countries"}
-    return None if is_all else parse_country(typed)
+    return None if means_all_countries(typed) else parse_country(typed)
+
+
+def means_all_countries(typed: str) -> bool:
+    """Return whether a typed choice of the only country is empty or "all"."""
+    return typed.strip().lower() in {"", "all", "all countries"}
 
 
 def country_phrase(code: str | None) -> str:

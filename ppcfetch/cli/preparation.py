@@ -28,7 +28,7 @@ from ppcfetch.fetching.refresh.request import Request, request_refresh
 from ppcfetch.infrastructure import logs
 from ppcfetch.infrastructure.database.busy import retry_while_busy
 from ppcfetch.infrastructure.embedded import folder as files
-from ppcfetch.settings import Settings, load_settings
+from ppcfetch.settings import Settings, load_settings, why_country_is_unread
 from ppcfetch.wiring.addresses import (
     DEMO_CLIENT,
     DEMO_EMAIL,
@@ -40,7 +40,7 @@ from ppcfetch.wiring.addresses import (
 )
 from ppcfetch.wiring.commands import CommandServices, open_commands
 from ppcfetch.wiring.local_stack import READY_SECONDS
-from ppcfetch.wiring.origin import start_with
+from ppcfetch.wiring.origin import refuse_unread_country, start_with
 
 _UNFINISHED_LOGIN = f"{DEMO_LOGIN}.unfinished"
 """Holds the login until the demo is set up. The next start finishes what this one has left."""
@@ -48,6 +48,7 @@ _UNFINISHED_LOGIN = f"{DEMO_LOGIN}.unfinished"
 
 def _prepare(settings: Settings) -> None:
     with open_commands(settings) as services:
+        refuse_unread_country(services.writing, why_country_is_unread())
         origin = start_with(services.writing, find_source(settings))
         if origin.kind is AdKind.REAL:
             _remove_demo_list(services)

@@ -1,5 +1,6 @@
 """`ppcfetch status` shows whether work is moving, `ppcfetch doctor` what is wrong."""
 
+import os
 import sys
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
@@ -53,9 +54,17 @@ from ppcfetch.operations.status import (
 from ppcfetch.operations.sweeper import failed_chores, sweeper_turn
 from ppcfetch.operations.upkeep import findings_of_upkeep, read_backup_age, read_restore_findings
 from ppcfetch.operations.verification import last_verification
-from ppcfetch.settings import Settings, check_settings_file, load_settings, setting_warnings
+from ppcfetch.settings import (
+    Settings,
+    check_settings_file,
+    load_settings,
+    server_file,
+    setting_warnings,
+    why_country_is_unread,
+)
 from ppcfetch.wiring.addresses import any_host_warning, find_source, may_transcribe
 from ppcfetch.wiring.commands import CommandServices, open_commands
+from ppcfetch.wiring.origin import refuse_unread_country
 from ppcfetch.wiring.pacing import plan_of
 from ppcfetch.words import _
 
@@ -225,10 +234,20 @@ def _check_settings(file: Path) -> None:
     """
     try:
         warnings = check_settings_file(file)
+        _check_country_for_worker(file)
     except ConfigurationError as error:  # Releases without this command exit with 2.
         raise PpcFetchError(str(error)) from None
     for warning in warnings:
         click.echo(f"ppcfetch: {warning}", err=True)
+
+
+def _check_country_for_worker(file: Path) -> None:
+    """In a worker's systemd unit, refuse a mistyped country: the worker cannot read the file."""
+    override = server_file()
+    is_for_worker = "INVOCATION_ID" in os.environ and override and override.name == "workers"
+    if is_for_worker and (mistake := why_country_is_unread(file)):
+        with open_commands(load_settings()) as services:
+            refuse_unread_country(services.reading, mistake)
 
 
 def _examine(services: CommandServices, settings: Settings) -> list[Finding]:

@@ -24,7 +24,7 @@ from pydantic_settings import BaseSettings, SettingsConfigDict
 
 from ppcfetch.accounts.registration import Registration
 from ppcfetch.archive.egress import Proxy, egress_names, parse_proxies
-from ppcfetch.archive.only_country import country_phrase, parse_only_country
+from ppcfetch.archive.only_country import country_phrase, means_all_countries, parse_only_country
 from ppcfetch.archive.placements import parse_countries, parse_platform
 from ppcfetch.archive.sources import EMULATOR, GOOGLE, SOURCES
 from ppcfetch.errors import ConfigurationError
@@ -673,6 +673,20 @@ def setting_warnings() -> list[str]:
     except ConfigurationError:
         return []  # `load_settings` says so.
     return [*unknown_settings(), *slips, *_override_warnings()]
+
+
+def why_country_is_unread(file: Path | None = None) -> str:
+    """Return what is wrong with a line that was meant to set the only country; else nothing.
+
+    `file` is a server's file of settings, to read besides the one that this process uses.
+    """
+    lines = [*(read_lines(file, is_of_server=True) if file else ()), *_lines()]
+    if "only_country" in _values(lines) | settings_in_environment():
+        return ""
+    for slip in _slips(lines):
+        if slip.name == "only_country" and not means_all_countries(slip.meant or ""):
+            return slip.sentence
+    return ""
 
 
 def _explained(invalid: ValidationError, in_files: Sequence[Line]) -> str:

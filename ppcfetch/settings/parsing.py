@@ -27,7 +27,7 @@ ENV_FILE = Path(".env")
 _QUOTES = "\"'`“”„\u2018’«» \t"
 _SETTING = re.compile(r"PPCFETCH_(\w+)", re.IGNORECASE | re.ASCII)
 _MENTION = re.compile(
-    r"(?:(?<![\w$/{])PPC[_-]?FETCH[_ .-]+|^\s*(?=(?:readers|registration)\s*[:=]))"
+    r"(?:(?<![\w$/{])PPC[_-]?FETCH[_ .-]+|^\s*(?=(?:readers|registration|only_country)\s*[:=]))"
     r"([a-z][\w-]*)(?=[\"']?(?:\s*[:=]|\s|$)[\s:=]*(.*))",
     re.IGNORECASE | re.ASCII,
 )

@@ -6,9 +6,10 @@ from functools import wraps
 import structlog
 
 from ppcfetch.archive.client import ArchiveClient
-from ppcfetch.archive.postgres.country import choose_country, read_only_country
+from ppcfetch.archive.postgres.country import choose_country, is_country_final, read_only_country
 from ppcfetch.archive.postgres.origin import AdKind, Origin, note_source, read_kind, read_origin
 from ppcfetch.archive.sources.source import Source
+from ppcfetch.errors import ConfigurationError
 from ppcfetch.fetching.refresh.postgres.hold import GuardedPauses, ReleasePauses
 from ppcfetch.infrastructure.clock import Clock
 from ppcfetch.infrastructure.database.engine import Engine, translated
@@ -32,6 +33,19 @@ def start_with(database: Engine, source: Source) -> Origin:
         if source.is_billed if before is None else before.name != source.name:
             forget_verification(connection)
         return note_source(connection, source)
+
+
+def refuse_unread_country(database: Engine, mistake: str) -> None:
+    """Raise ConfigurationError if a mistyped setting would let a first check read all countries.
+
+    `mistake` comes from `why_country_is_unread`, and is usually empty.
+    """
+    if not mistake:
+        return
+    with translated(), database.connect() as connection:
+        if not read_only_country(connection) and not is_country_final(connection):
+            harm = "A mistyped line would tie this database to all countries for good."
+            raise ConfigurationError(f"{harm} {mistake}")
 
 
 def open_pauses(database: Engine, source: Source, on_release: Callable[[], None]) -> PostgresPauses:

@@ -59,7 +59,7 @@ from ppcfetch.queue.sweep import TURN_IN_ROUNDS, Schedule
 from ppcfetch.queue.worker_ports import Handler, Run, WorkerPorts
 from ppcfetch.reporting.messages.delivery import Outlet, send_message
 from ppcfetch.reporting.messages.due import MESSAGE, queue_due
-from ppcfetch.settings import Settings
+from ppcfetch.settings import Settings, why_country_is_unread
 from ppcfetch.tracking.brands.chore import update_alerts
 from ppcfetch.tracking.events.activity import count_queued
 from ppcfetch.tracking.events.day_queue import Failures
@@ -81,7 +81,7 @@ from ppcfetch.wiring.connections import (
 )
 from ppcfetch.wiring.drill import watch_database
 from ppcfetch.wiring.kinds import KINDS
-from ppcfetch.wiring.origin import in_country_of, open_pauses
+from ppcfetch.wiring.origin import in_country_of, open_pauses, refuse_unread_country
 from ppcfetch.wiring.pacing import (
     Limiters,
     open_gate,
@@ -302,6 +302,7 @@ def open_worker(
         work = open_pool(f"ppcfetch {pool}", size=threads + BESIDE_SLOTS)
         redis = open_redis(stack, addresses.redis, patience=limits.renew)
         _refuse_what_cannot_work(work, redis)
+        refuse_unread_country(work, why_country_is_unread())
         # Or until the first sweep, the next worker would take this one for another installation's.
         RedisStreamMaintenance(redis.rest, keys).forget_other_epoch(read_epoch(work))
         name = _take_name(

@@ -182,3 +182,22 @@ def test_a_running_worker_of_a_release_without_countries_stores_nothing(deployme
     assert "needs release 0.11.0" in old.events("pool.paused")[0]["reason"]
     assert old.events("lease.taken") == []
     assert set(deployment.stored(OAK)) == british
+
+
+@pytest.mark.proof
+def test_a_mistyped_country_stops_only_the_first_check(deployment):
+    file = deployment.folder / ".env"
+    unit = {"INVOCATION_ID": "1", "PPCFETCH_SETTINGS_FILE": str(deployment.folder / "workers")}
+    file.write_text("PPCFETCH_ONLY_COUNTRY: GB\n")
+
+    code, output = deployment.run("worker", "--pool", "bulk")
+    before_unit = deployment.start("unit", *deployment.program, "check-settings", ".env", **unit)
+
+    assert (code, "all countries for good" in output) == (2, True)
+    assert (before_unit.wait(), "for good" in before_unit.log.read_text()) == (1, True)
+
+    mistyped = file.rename(file.with_name("mistyped"))
+    add_ads(deployment, "GB", 1)
+    deployment.check(OAK)
+    mistyped.rename(file)
+    assert deployment.start_worker("bulk").events("worker.started")
