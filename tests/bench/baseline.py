@@ -11,7 +11,10 @@ import sys
 from tests.support.source import ROOT
 
 GUARDED_RELEASE = os.environ.get("GUARDED_RELEASE", "ee7eee30")
-"""Release 0.10.0."""
+"""Release 0.10.0, for later releases too: a baseline that moves lets small losses add up unseen.
+
+Change it only with a changelog entry that gives the reason.
+"""
 MIN_SPEED = 0.8
 """The part of its speed that pages and the queue must keep. docs/benchmarks.md gives the reason."""
 

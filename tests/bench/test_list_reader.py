@@ -8,6 +8,8 @@ import pytest
 from tests.support.workbooks import xlsx
 
 FEW, MANY = 20_000, 200_000
+MAX_WORKBOOK_MIB = 280
+"""A sheet is read whole: `MANY` rows take about 200 MiB."""
 READ = """
 import os, resource, sys
 from pathlib import Path
@@ -49,4 +51,4 @@ def test_ten_times_the_lines(form, tmp_path):
         f" ({long:.1f} s) and {large / small:.1f} times the memory ({large:.0f} MiB)"
     )
     assert long / short < 1.5 * MANY / FEW
-    assert large / small < (MANY / FEW if form == "xlsx" else 1.25)  # A sheet is read whole.
+    assert large < (MAX_WORKBOOK_MIB if form == "xlsx" else 1.25 * small)
