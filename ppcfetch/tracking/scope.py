@@ -70,6 +70,18 @@ SELECT wishes.* FROM (
 refreshed `every` so often. A list's own schedule replaces that of its owner's watch. A disabled
 account wants nothing."""
 
+OWN = f"""
+SELECT user_id, domain FROM ({WATCHED}) watched WHERE NOT is_rival
+UNION
+SELECT user_id, domain FROM lists JOIN list_domains ON list_id = lists.id WHERE NOT is_rival
+UNION
+SELECT user_id, domain FROM brand_alerts
+UNION
+SELECT user_id, target FROM brand_findings JOIN brand_alerts ON id = alert_id
+WHERE check_every IS NOT NULL
+"""
+"""Each person's own and clients' domains, and the domains that the person's brand alerts check."""
+
 PROMISED = f"""
 SELECT user_id, user_id AS payer, domain, since, CAST(NULL AS interval) AS every
 FROM ({WATCHED}) watched

@@ -78,7 +78,7 @@ def agree() -> Answer:
     """Let the first checks whose price the inbox has shown use the person's share."""
     agree_as_sent()
     response = redirect(url_for("pages.home"), HTTPStatus.SEE_OTHER)
-    leave_note(response, Note(_("Agreed. The rest is read as soon as it fits your share.")))
+    leave_note(response, Note(_("Agreed. What fits your share is read now, the cheapest first.")))
     return response
 
 

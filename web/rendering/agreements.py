@@ -9,7 +9,7 @@ from ppcfetch.archive.pace import read_ordinary_searches
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import parse_target
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.tracking.lists.rows import domains_of_list
+from ppcfetch.tracking.lists.roles import read_roles
 from ppcfetch.tracking.shares.consent import (
     MAX_QUOTED,
     FirstCheck,
@@ -17,6 +17,7 @@ from ppcfetch.tracking.shares.consent import (
     read_first_checks,
     read_questions,
 )
+from ppcfetch.tracking.shares.outlook import Outlook, read_outlook
 from ppcfetch.tracking.shares.watch_cost import describe_share
 from ppcfetch.words import _, number
 from web.http.visitor import current_user, require_user, services, site
@@ -32,6 +33,12 @@ class FirstChecks:
     limit: str = ""
     more: int = 0
     """Those that do not fit into the form, and are asked about afterwards."""
+    outlook: Outlook | None = None
+
+    @property
+    def effect(self) -> str:
+        """When the checks would start, and how often the person's watches are checked then."""
+        return self.outlook.describe(self.checks) if self.outlook else ""
 
     @property
     def price(self) -> str:
@@ -46,7 +53,7 @@ class FirstChecks:
     @property
     def each(self) -> Sequence["FirstChecks"]:
         """The same, with a button for each domain."""
-        return [FirstChecks([one]) for one in self.checks]
+        return [FirstChecks([check], outlook=self.outlook) for check in self.checks]
 
 
 def first_checks_of(
@@ -56,7 +63,9 @@ def first_checks_of(
     if not (site().source.is_billed and current_user() and site().schedule_every):
         return None
     read = services().catalogue.read
-    return _quote(read(read_first_checks, read(domains_of_list, list_id) if list_id else domains))
+    roles = read(read_roles, list_id) if list_id else None
+    rivals, clients = (roles.rivals, roles.clients) if roles else (domains, ())
+    return _quote(read(read_first_checks, [*rivals, *clients]), rivals, clients)
 
 
 def open_questions() -> FirstChecks | None:
@@ -91,8 +100,15 @@ def agree_as_sent() -> None:
         raise NotAllowedNow(words.format(", ".join(one.unicode for one in dearer)))
 
 
-def _quote(checks: Sequence[FirstCheck]) -> FirstChecks | None:
+def _quote(
+    checks: Sequence[FirstCheck],
+    rivals: Collection[DomainName | str] = (),
+    clients: Collection[DomainName] = (),
+) -> FirstChecks | None:
+    """Return the form's first checks. `rivals` and `clients` are what the form begins to watch."""
     if not checks:
         return None
-    limit = services().catalogue.read(describe_share, require_user().id, site().schedule_every)
-    return FirstChecks(checks[:MAX_QUOTED], limit, len(checks[MAX_QUOTED:]))
+    read, user_id, every = services().catalogue.read, require_user().id, site().schedule_every
+    outlook = read(read_outlook, user_id, every, rivals, clients=clients)
+    limit = read(describe_share, user_id, every)
+    return FirstChecks(checks[:MAX_QUOTED], limit, len(checks[MAX_QUOTED:]), outlook)

@@ -68,8 +68,9 @@ UPDATE quota SET began_at = clock_timestamp(), ends_at = :ends_at, left_at_start
     automatic = 0
 """)
 
-# The next sweep divides the new period's searches.
-_FORGET_SHARES = text("DELETE FROM facts WHERE name IN ('shares', 'stretch')")
+# The next sweep divides the new period's searches. Until then the stretched intervals hold, or a
+# domain that is checked seldom would count as stopped.
+_FORGET_SHARES = text("DELETE FROM facts WHERE name = 'shares'")
 
 _COUNT = text("""
 UPDATE quota SET searches_left = greatest(searches_left - :searches, 0),

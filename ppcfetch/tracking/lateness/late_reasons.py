@@ -35,6 +35,7 @@ _SITE = text("""
 SELECT (SELECT CAST(value AS jsonb) FROM facts WHERE name = 'held back') AS held,
     (SELECT CAST(value AS jsonb) FROM facts WHERE name = 'stretch') AS stretch,
     ARRAY(SELECT id FROM users WHERE disabled_at IS NOT NULL AND id = ANY(:payers)) AS disabled,
+    EXISTS (SELECT FROM quota) AS has_plan,
     EXISTS (
         SELECT FROM workers WHERE consumer LIKE 'bulk.%' AND expires_at > clock_timestamp()
     ) AS has_worker,
@@ -80,14 +81,21 @@ WHERE pages >= 2 * checks AND pages * 3 >= all_pages
 class _Reason(NamedTuple):
     words: str
     needs_fix: bool = True
-    """Whether somebody has to act."""
+    """Whether an operator has to act, and finds advice under "Operations"."""
     is_limit: bool = False
     """Whether the payer's other domains may have caused it."""
 
 
 _SMALL_SHARE = _Reason(
     _("The watcher’s share of automatic checks allows no more, unless they watch less."),
+    needs_fix=False,
     is_limit=True,
+)
+_SMALL_PLAN = _SMALL_SHARE._replace(
+    words=_(
+        "The watcher’s share of automatic checks allows no more. Fewer watches or a larger plan"
+        " would help."
+    )
 )
 
 
@@ -223,28 +231,28 @@ def _why_nothing_runs(connection: Connection, site: Row[Any]) -> _Reason | None:
     if not site.has_worker:
         return _Reason(_("No worker is running."))
     if pace.continues_at:
-        return _Reason(pace.sentence, is_limit=pace.hold is Hold.SHARE_USED)
+        is_share = pace.hold is Hold.SHARE_USED
+        return _Reason(pace.sentence, needs_fix=not is_share, is_limit=is_share)
     return _Reason(_("Checks are held up by a fault of this site.")) if site.has_fault else None
 
 
 def _why_payer_waits(connection: Connection, site: Row[Any], payer: int) -> _Reason | None:
     if checks_left(connection, payer, (site.held or {}).get("per_day")) == 0:
         words = _("The watcher’s allowance for 24 hours is too small for all their watches.")
-        return _Reason(words, is_limit=True)
+        remedy = _("Fewer watches would help, or a larger allowance from the operator.")
+        return _Reason(f"{words} {remedy}", needs_fix=False, is_limit=True)
     quota = read_quota(connection)
     if quota and read_allowance(connection, quota, payer, None).automatic == 0:
-        return _SMALL_SHARE
+        return _SMALL_PLAN
     return None
 
 
 def _read_stretch(site: Row[Any], watch: WatchNotice) -> tuple[float, _Reason | None]:
     """Return the factor by which a share stretches a watch's interval, and that as a reason."""
     factors = site.stretch or {}
-    if own := factors.get(watch_key(watch.payer, watch.domain.name)):
-        words = _("The watcher’s share of automatic checks allows no more: cheaper ones go first.")
-        return own, _Reason(words)
-    factor = factors.get(str(watch.payer))
-    return (factor, _SMALL_SHARE) if factor else (1, None)
+    factor = factors.get(watch_key(watch.payer, watch.domain.name), factors.get(str(watch.payer)))
+    reason = _SMALL_PLAN if site.has_plan else _SMALL_SHARE
+    return (factor or 1, reason if factor or watch.kind is Concern.SLOWED else None)
 
 
 def _why_behind_others(site: Row[Any], payer: int) -> _Reason | None:
@@ -261,10 +269,10 @@ def _why_check_stands(check: Row[Any]) -> _Reason | None:
             "Its check has stopped at a ceiling. The newest ads are still read, and the rest when"
             " it fits the watcher’s share and allowance, or with “Read all” on its page."
         )
-        return _Reason(words)
+        return _Reason(words, needs_fix=False)
     if check.state == FetchState.ACTIVE and check.wait_reason in PAYER_LIMITS:
         limit = PAYER_LIMITS[WaitReason(check.wait_reason)]
-        return _Reason(f"{_('Its check waits.')} {limit}", is_limit=True)
+        return _Reason(f"{_('Its check waits.')} {limit}", needs_fix=False, is_limit=True)
     if check.state not in {FetchState.DONE, FetchState.CANCELLED} and check.error:
         error = plain(public_error(check.error), 200).rstrip(".")
         return _Reason(_("The last attempt failed: {}.").format(error))

@@ -5,6 +5,7 @@ watch if that is later. Nothing else enters that rule, so it also catches causes
 foreseen. While a share stretches the rhythm, a late watch is only slowed, until two of the longer
 intervals have passed too or an attempt has ended early. A first attempt that is under way gets an
 hour, as after a restart. Until a domain has been read whole, a check of its newest ads counts.
+A plan's renewal shortens stretched intervals, so a slowed watch gets one of those to catch up.
 
 Pages and alarms compute this each time, so that they need no worker. `watch_notices` only
 remembers what notifications have to say once. Watches that stop together become late one by one,
@@ -44,7 +45,13 @@ CROSS JOIN LATERAL (
                     AND asked_at > now() - interval '1 hour'
             )
         ) AS is_late,
-        last_at + 2 * chosen * stretch < now() OR attempted_at IS DISTINCT FROM read_at
+        last_at + 2 * chosen * stretch < now() AND NOT (
+            stretch > 1 AND EXISTS (SELECT FROM quota WHERE began_at + chosen * stretch > now())
+            AND NOT EXISTS (
+                SELECT FROM watch_notices noted WHERE kind = 'stopped'
+                    AND (noted.user_id, noted.domain) = (promised.user_id, promised.domain)
+            )
+        ) OR attempted_at IS DISTINCT FROM read_at
             AND NOT EXISTS (
                 SELECT FROM fetches WHERE fetches.domain = promised.domain AND state = 'active'
             ) AS is_overdue
@@ -69,7 +76,8 @@ WHERE is_late AND is_overdue AND NOT (
 """)
 
 # A row is added when its cause begins, and stays while the cause lasts. A stoppage that has ended
-# keeps its position for 8 days, so that a weekly notification still tells it.
+# keeps its position for 8 days, so that a weekly notification still tells it. Searches that are
+# left over before a renewal speed watches up for some days, which does not end their being slowed.
 _NOTE = text(f"""
 WITH standing AS MATERIALIZED ({_STANDING}), causes AS MATERIALIZED (
     SELECT user_id, domain, kind, payer, last_at, begins, goes_along
@@ -92,6 +100,12 @@ WITH standing AS MATERIALIZED ({_STANDING}), causes AS MATERIALIZED (
     WHERE kind IN ('stopped', 'slowed', 'postponed') AND NOT EXISTS (
         SELECT FROM causes
         WHERE (user_id, domain, kind) = (noted.user_id, noted.domain, noted.kind)
+    ) AND NOT (
+        kind = 'slowed' AND (user_id, domain) IN (SELECT user_id, domain FROM standing)
+        AND EXISTS (
+            SELECT FROM quota
+            WHERE ends_at < now() + interval '10 days' OR began_at > now() - interval '1 hour'
+        )
     )
 ), resumed AS (
     INSERT INTO watch_notices (user_id, domain, kind, payer, since, position, reason, ended_at)

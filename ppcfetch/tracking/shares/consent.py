@@ -2,14 +2,14 @@
 
 The schedule asks `read_unagreed` before it continues any check, so the rule holds however a watch
 began. Until then the domain is *partly read*: in each interval its newest ads are checked with the
-unasked searches, and the inbox and notifications ask. Once agreed, the limit is the share.
+unasked searches, and the inbox and notifications ask. Once agreed, see `first_checks`.
 
 An agreement is one person's and is about one domain. For a list it covers the domains whose price
 was shown, and none that are added later. It ends with the watch.
 """
 
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import timedelta
 
 from sqlalchemy import Connection, text
@@ -23,17 +23,23 @@ from ppcfetch.fetching.refresh.postgres.spending import read_sizes
 from ppcfetch.fetching.refresh.price import price_check, with_margin
 from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.tracking.scope import WANTED
+from ppcfetch.tracking.shares.first_checks import Rest, estimate_first_check
 from ppcfetch.words import _, plural
 
 MAX_QUOTED = 200
 """Domains that one form agrees to. The inbox then asks about the others."""
 
 # Who has chosen "Read all" has agreed to a price too, as long as that check is under way.
+# An agreement from before 0.12.0 promised to delay no other watch, so it holds only as long too.
 _UNAGREED = f"""
 SELECT user_id, domain, every, partly_read_at FROM ({WANTED}) wanted JOIN domains USING (domain)
 WHERE checked_at IS NULL AND EXISTS (SELECT FROM quota)
     AND NOT EXISTS (
         SELECT FROM watch_agreements WHERE user_id = wanted.user_id AND domain = wanted.domain
+            AND (goes_first OR EXISTS (
+                SELECT FROM fetches
+                WHERE domain = wanted.domain AND state = 'active' AND until IS NULL AND pages > 0
+            ))
     )
     AND NOT EXISTS (
         SELECT FROM fetches JOIN jobs ON jobs.id = job_id
@@ -70,20 +76,20 @@ DELETE FROM watch_agreements WHERE (user_id, domain) IN (
     EXCEPT
     SELECT user_id, domain FROM ({WANTED}) wanted LEFT JOIN domains USING (domain)
     WHERE checked_at IS NULL
-)
+) OR NOT goes_first AND (user_id, domain) IN (SELECT user_id, domain FROM ({_UNAGREED}) unagreed)
 """)
 
 _AGREE = text(f"""
-INSERT INTO watch_agreements (user_id, domain)
-SELECT DISTINCT user_id, domain FROM ({WANTED}) wanted
+INSERT INTO watch_agreements (user_id, domain, goes_first)
+SELECT DISTINCT user_id, domain, true FROM ({WANTED}) wanted
 WHERE user_id = :user AND domain = ANY(CAST(:domains AS text[]))
-ON CONFLICT DO NOTHING
+ON CONFLICT (user_id, domain) DO UPDATE SET goes_first = true
 """)
 
 _LAST_CHECKS = text(f"""
 SELECT last.* FROM domains, LATERAL (
     SELECT {FETCH_COLUMNS} FROM fetches WHERE domain = domains.domain
-    ORDER BY needs_consent DESC, id DESC LIMIT 1
+    ORDER BY needs_consent OR state = 'active' AND until IS NULL AND pages > 0 DESC, id DESC LIMIT 1
 ) last
 WHERE domains.domain = ANY(CAST(:domains AS text[])) AND partly_read_at IS NOT NULL
 ORDER BY domains.domain
@@ -98,6 +104,8 @@ class FirstCheck:
     searches: int
     is_known: bool
     """If not, the source gives no credible total, and `searches` only pays for the ads so far."""
+    rest: Rest = field(default=Rest(1, 1, 1), compare=False)
+    """What the schedule reckons with."""
 
 
 def read_unagreed(connection: Connection, domains: Collection[str]) -> set[tuple[int, str]]:
@@ -117,7 +125,8 @@ def read_first_checks(
         size = sizes[check.domain.name]
         price = price_check(size, WalkScope(), check)
         searches = price.estimate if price.is_known else size.partly_read_ads // PAGE_SIZE
-        found.append(FirstCheck(check.domain, searches, price.is_known))
+        rest = estimate_first_check(size, check)
+        found.append(FirstCheck(check.domain, searches, price.is_known, rest))
     return found
 
 

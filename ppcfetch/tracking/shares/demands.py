@@ -10,7 +10,7 @@ from sqlalchemy import Connection, text
 from ppcfetch.archive.postgres.quota import Quota
 from ppcfetch.archive.sources import SOURCES
 from ppcfetch.archive.sources.source import Feature
-from ppcfetch.tracking.scope import WANTED
+from ppcfetch.tracking.scope import OWN, WANTED
 from ppcfetch.tracking.shares.domain_shares import Demand
 from ppcfetch.tracking.shares.share import MEAN_SPREAD
 
@@ -19,6 +19,7 @@ NAME_SEARCHES = ""
 
 # A domain costs what its fastest rhythm needs. All who want it share that by how often they do, so
 # each of them has searches for it. While no check of a domain reaches its end, each reads one page.
+# A list out of order is read whole, and so is the next one.
 _DEMANDS = f"""
 WITH wishes AS (
     SELECT user_id, domain,
@@ -26,7 +27,9 @@ WITH wishes AS (
     FROM ({WANTED}) wanted GROUP BY user_id, domain
 ), costs AS MATERIALIZED (
     SELECT domain, max(checks) / sum(checks) / {MEAN_SPREAD} AS paid_part, coalesce((
-        SELECT short_requests FROM check_sizes sizes JOIN domains USING (domain)
+        SELECT CASE WHEN (SELECT NOT in_order FROM fetches WHERE id = complete_fetch_id)
+            THEN previous_requests ELSE short_requests END
+        FROM check_sizes sizes JOIN domains USING (domain)
         WHERE domain = wishes.domain AND NOT EXISTS (
             SELECT FROM fetches
             WHERE domain = wishes.domain AND needs_consent AND id > coalesce(complete_fetch_id, 0)
@@ -49,10 +52,18 @@ SELECT user_id, CAST(sum(checks * cost) AS float8) FROM ({_DEMANDS}) demands GRO
 
 _BY_DOMAIN = text(f"""
 SELECT user_id, domain, CAST(checks AS float8), cost, CAST(interval_days AS float8),
-    CAST(coalesce(extract(epoch FROM now() - checked_at) / 86400, 0) AS float8),
-    coalesce(used, 0), coalesce(used_today, 0)
+    CAST(coalesce(extract(epoch FROM now() - coalesce(checked_at, partly_read_at)) / 86400, 0)
+        AS float8),
+    coalesce(used, 0), coalesce(used_today, 0),
+    domain = '{NAME_SEARCHES}' OR own.user_id IS NOT NULL, partly_read_at IS NOT NULL,
+    (continued_at >= :began AND used > 0) IS true AND NOT EXISTS (
+        SELECT FROM fetches
+        WHERE domain = domains.domain AND state = 'done' AND finished_at < continued_at
+    ),
+    mark IS NULL AND (SELECT NOT in_order FROM fetches WHERE id = complete_fetch_id) IS true
 FROM ({_DEMANDS}) demands
 LEFT JOIN domains USING (domain)
+LEFT JOIN ({OWN}) own USING (user_id, domain)
 LEFT JOIN (
     SELECT user_id, domain, sum(searches) AS used,
         sum(searches) FILTER (WHERE sent_at > now() - interval '1 day') AS used_today

@@ -5,8 +5,8 @@ its rest fits. Otherwise the domain gets the short check that it would have had 
 
 A full check that a short one can replace gets the spare searches or a tenth of what the watcher has
 left, within a day's allowance, and is postponed otherwise. A check that nothing can replace gets
-what the watcher's cheaper domains leave; see `domain_shares`. A first check starts with an ordinary
-look-up's ceiling; `consent` says whether it may be continued.
+what `domain_shares` makes available. A first check starts with an ordinary look-up's ceiling;
+`consent` says whether it may be continued, and `first_checks` when.
 
 **At a provider, a domain whose check cannot reach its end gets the newest page.** That page has the
 archive's total and a fresh cursor, so the check goes on from there as soon as its rest fits. In
@@ -45,9 +45,14 @@ class Room:
     per_day: int | None = None
     """That allowance for a whole day. A larger check would hold up all their watches for days."""
     available: Callable[[int], float] | None = None
-    """At a provider: the searches that cheaper domains leave to a check of the given cost."""
+    """At a provider: the searches that a check of the given cost may use."""
     promised: int = 0
     """What the watcher's large checks that are under way may still use."""
+
+    @property
+    def left_today(self) -> float:
+        """The `allowance`, which is endless for a watcher who has none."""
+        return _or_all(self.allowance)
 
     def part(self, of_share: float) -> float:
         """Return the spare requests or a part of the share, whichever is more."""
@@ -99,7 +104,7 @@ def _fit_new(
 def _estimate_needed(size: Size, short: Price, replaced: Fetch | None) -> int:
     """Return the searches of the shortest complete check, given what stopped checks have shown."""
     needed = max(short.estimate, with_margin(size.tried_pages) if size.tried_pages else 0)
-    if replaced and (replaced.is_refresh or short.kind is FetchKind.FULL):
+    if replaced and (replaced.until or short.kind is FetchKind.FULL):
         return max(needed, estimate_rest(size, replaced))
     return needed
 
@@ -112,19 +117,22 @@ def _is_time_to_try(size: Size) -> bool:
 
 
 def _fit_rest(due: Due, stopped: Fetch, size: Size, reach: WalkScope, *, room: Room) -> Due | None:
-    """Return the continuation if the rest fits.
-
-    The ceiling allows for the whole domain, since nobody knows how far a short check has to go.
-    """
+    """Return the continuation if the rest fits."""
     rest = estimate_rest(size, stopped)
     has_short = price_check(size, reach.without_full_checks).kind is FetchKind.REFRESH
-    if room.available is None or (has_short and not stopped.is_refresh and stopped.needs_consent):
+    if room.available is None or (has_short and not stopped.until and stopped.needs_consent):
         most = room.part(_OPTIONAL_PART)
     else:
         most = room.available(rest + stopped.pages) - room.promised
-    most = min(most, _or_all(room.allowance))
-    if rest > most:
-        return None
+    most = min(most, room.left_today)
+    return continue_within(due, stopped, size, rest, most=most) if rest <= most else None
+
+
+def continue_within(due: Due, stopped: Fetch, size: Size, rest: int, *, most: float) -> Due:
+    """Return the continuation of a stopped check that needs `rest` searches and may use `most`.
+
+    The ceiling allows for the whole domain, since nobody knows how far a short check has to go.
+    """
     shown = price_check(size, WalkScope(), stopped).estimate
     whole = max(price_check(size, WalkScope(full=True)).estimate, shown + stopped.pages)
     return replace(due, requests=rest, ceiling=int(min(with_margin(whole), most)))

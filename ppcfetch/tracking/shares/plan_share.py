@@ -2,11 +2,11 @@
 
 The period's automatic searches are divided equally among people, and what some do not need is
 spare. The meter enforces each person's part, `domain_shares` divides it among the person's domains,
-and `fitting` decides which checks fit into it.
+and `turns` decides which checks start.
 """
 
 import json
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import timedelta
@@ -16,14 +16,15 @@ from math import ceil, inf
 from sqlalchemy import Connection, text
 
 from ppcfetch.archive.pace import ORDINARY_SEARCHES, Pace, read_ordinary_searches
+from ppcfetch.archive.postgres.quota import Quota
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import WalkScope
 from ppcfetch.fetching.refresh.postgres.budget import checks_left
-from ppcfetch.fetching.refresh.postgres.spending import read_sizes
+from ppcfetch.fetching.refresh.postgres.spending import LIMIT_CODES, read_sizes
 from ppcfetch.tracking.shares.debts import SPENT
 from ppcfetch.tracking.shares.demands import NAME_SEARCHES, read_domain_demands
-from ppcfetch.tracking.shares.domain_shares import Demand, DomainShares
-from ppcfetch.tracking.shares.fitting import Room, fit_check
+from ppcfetch.tracking.shares.domain_shares import PERIOD_DAYS, Demand, DomainShares
+from ppcfetch.tracking.shares.fitting import Room
 from ppcfetch.tracking.shares.share import (
     DAY,
     Due,
@@ -33,6 +34,7 @@ from ppcfetch.tracking.shares.share import (
     store_stretches,
     watch_key,
 )
+from ppcfetch.tracking.shares.turns import Turns, UnderWay
 
 _ROUNDING = 1e-6
 
@@ -57,9 +59,11 @@ WHERE fetches.state = 'active' AND reason = 'schedule' AND fetches.kind = 'full'
     AND payer IS NULL
 """)
 
-_PROMISED = text("""
-SELECT asked_by, CAST(sum(max_searches - searches) AS bigint)
-FROM fetches JOIN jobs ON jobs.id = job_id
+_UNDER_WAY = text("""
+SELECT asked_by, CAST(sum(max_searches - searches) AS bigint), bool_or(
+    checked_at IS NULL AND attempts = 0 AND (wait_reason = ANY(CAST(:limits AS text[]))) IS NOT true
+)
+FROM fetches JOIN jobs ON jobs.id = job_id JOIN domains ON domains.domain = fetches.domain
 WHERE fetches.state = 'active' AND reason = 'schedule' AND payer IS NULL
     AND max_searches > greatest(searches, :ordinary)
 GROUP BY asked_by
@@ -85,6 +89,14 @@ class Shares:
     slower: Mapping[tuple[int, str], float] = field(default_factory=dict)
     """The stretch of each domain that is slower than the others of the same person."""
     ordinary: int = ORDINARY_SEARCHES
+    renewed: "Shares | None" = None
+    """The shares of a whole period."""
+    contested: "Shares | None" = None
+    """The shares if everybody with a partly read domain needs all that they can get."""
+    too_large: Collection[str] = ()
+    """The domains that get only their newest page, because they fit into no watcher's share."""
+    under_way: Mapping[int, UnderWay] = field(default_factory=dict)
+    used: Mapping[int, int] = field(default_factory=dict)
 
     @classmethod
     def divide(cls, left: float, needs: Mapping[int, float], used: Mapping[int, int]) -> "Shares":
@@ -113,91 +125,120 @@ class Shares:
         stopped: Sequence[Due] = (),
         per_day: int | None = None,
     ) -> list[Due]:
-        """Return the checks that start or go on now: each person's, up to a day's part.
+        """Return the checks that start or go on now: agreed first checks, then repeated ones.
 
         `stopped` has each stopped check once for everybody who wants its domain now, and `per_day`
         is each person's daily allowance.
         """
-        today = self._left_today(connection, days_left)
-        for_small = self._left_for_small(today)
-        without = [*self.used_up, *(one for one in today if for_small[one] <= 0)]
-        note_held_back(connection, without, per_day)
-        waiting = [watch_key(person, name) for person, name in self.slower if today[person] <= 0]
-        due = [one for one in stopped if one.user_id not in without]
-        due += read_due(without=without, waiting=waiting) if waiting else read_due(without=without)
+        turns = self._read_turns(connection, days_left)
+        held = {person: own.held_back for person, own in turns.items()}
+        note_held_back(connection, [*self.used_up, *filter(held.get, held)], per_day)
+        waiting = [watch_key(person, name) for person, names in held.items() for name in names]
+        read = partial(read_due, waiting=waiting) if waiting else read_due
+        due = [*stopped, *read(without=self.used_up)]
         if not due:
             return due
-        sizes = read_sizes(connection, {one.domain.name for one in due})
+        sizes = read_sizes(connection, {check.domain.name for check in due})
         spare = self.spare - connection.execute(_RUNNING_FULL_CHECKS).scalar_one()
-        ordinary = self.ordinary
-        under_way = connection.execute(_PROMISED, {"ordinary": ordinary})
-        promised = Counter[int]({row[0]: row[1] for row in under_way})
-        queued = {one.domain: one for one in due if not one.requests}
+        queued = {check.domain: check for check in due if not check.requests}
         chosen: dict[DomainName, Due] = {}
-        for one in due:
-            person, name = one.user_id, one.domain.name
-            is_slower = (person, name) in self.slower
-            left_today = (today if is_slower else for_small).get(person, 0)
-            if not one.requests or one.domain in chosen or left_today <= 0:
+        agreed = defaultdict[int, list[Due]](list)
+        for check in stopped:
+            if check.may_continue and sizes[check.domain.name].checked_at is None:
+                agreed[check.user_id].append(check)
+        for person in filter(turns.get, agreed):
+            room = Room(spare, allowance=checks_left(connection, person, per_day), per_day=per_day)
+            own = [check for check in agreed[person] if check.domain not in chosen]
+            shares = self.for_first_check(person, days_left)
+            if first := turns[person].start_first_check(own, sizes, shares, room):
+                chosen[first.domain], spare = first, spare - first.requests
+        for check in due:
+            person, name = check.user_id, check.domain.name
+            if not check.requests or check.domain in chosen or person not in turns:
                 continue
-            allowance = checks_left(connection, person, per_day) if one.stopped else None
-            available = partial(self.of_domains(person, days_left, spare).available_for, name)
-            room = Room(spare, self.left[person], allowance, per_day, available, promised[person])
-            if fitted := fit_check(one, sizes[name], reach, room):
+            allowance = checks_left(connection, person, per_day) if check.stopped else None
+            room, fit = Room(spare, self.left[person], allowance, per_day), turns[person].fit
+            if fitted := fit(check, sizes[name], reach, room, is_too_large=name in self.too_large):
                 spare -= max(fitted.requests - sizes[name].short_requests, 0)
-                promised[person] += fitted.requests if fitted.requests > ordinary else 0
-                today[person] -= fitted.requests
-                for_small[person] -= 0 if is_slower else fitted.requests
-                chosen[one.domain] = fitted
+                chosen[check.domain] = fitted
         return list((queued | chosen).values())
 
     def of_domains(self, person: int, days_left: float, spare: float) -> DomainShares:
         """Return a person's domains with the most that they can get, while so much is `spare`."""
         own = self.left[person] - self.spare / len(self.left)
         most = max(own + max(spare, 0), self.assured.get(person, 0))
-        return DomainShares(self.demands.get(person, {}), most, days_left, self.ordinary)
+        demands, renewed = self.demands.get(person, {}), self.renewed
+        whole = renewed.of_domains(person, PERIOD_DAYS, renewed.spare).searches if renewed else 0
+        has_agreed = any(demand.had_first_check for demand in demands.values())
+        return DomainShares(demands, most, days_left, self.ordinary, max(whole, most), has_agreed)
 
-    def _left_today(self, connection: Connection, days_left: float) -> dict[int, float]:
-        today = {one: (left + self.spare) / days_left for one, left in self.left.items()}
+    def for_first_check(self, person: int, days_left: float) -> DomainShares:
+        """Return a person's domains without the equal parts that others' first checks may need."""
+        shares = self.contested or self
+        return shares.of_domains(person, days_left, shares.spare)
+
+    def _read_turns(self, connection: Connection, days_left: float) -> dict[int, Turns]:
+        spent = Counter[int]()
         for row in connection.execute(SPENT):
-            if row.asked_by in today and timedelta(minutes=row.minutes_ago) < DAY:
-                today[row.asked_by] -= row.requests
-        return today
+            spent[row.asked_by] += row.requests if timedelta(minutes=row.minutes_ago) < DAY else 0
+        return {
+            person: Turns(
+                self.of_domains(person, days_left, self.spare),
+                self.under_way.get(person, UnderWay()),
+                per_day=(self.left[person] + self.spare) / days_left,
+                spent_today=spent[person],
+            )
+            for person in self.left.keys() - self.used_up
+        }
 
-    def _left_for_small(self, today: Mapping[int, float]) -> dict[int, float]:
-        """Return the day's parts without the checks of slower domains, which save up for days."""
-        left = dict(today)
-        for person, name in self.slower:
-            left[person] += self.demands[person][name].used_today
-        return left
+
+def read_shares(connection: Connection, demands: _Demands, pace: Pace, quota: Quota) -> Shares:
+    """Return each person's share of a provider's plan, given everybody's demands."""
+    days, ordinary = quota.days_left, read_ordinary_searches(connection)
+    period = {"began": quota.began_at, "now": quota.now}
+    used = {row[0]: row[1] for row in connection.execute(_AUTOMATIC_SEARCHES, period)}
+    rows = connection.execute(_UNDER_WAY, {"ordinary": ordinary, "limits": LIMIT_CODES})
+    under_way = {person: UnderWay(*figures) for person, *figures in rows}
+    first = {person: own.searches for person, own in under_way.items() if own.has_first_check}
+
+    def divide_for(demands: _Demands, extra: Mapping[int, float]) -> Shares:
+        def needs(days: float) -> dict[int, float]:
+            return {
+                person: sum(demand.need(days) for demand in own.values()) + extra.get(person, 0)
+                for person, own in demands.items()
+            }
+
+        renewed = Shares.divide(quota.automatic_per_month, needs(PERIOD_DAYS), {})
+        divided = Shares.divide(share_of(pace) * days, needs(days), used)
+        return replace(divided, demands=demands, ordinary=ordinary, renewed=renewed)
+
+    too_large = _too_large_for_all(divide_for(demands, {}), days)
+    demands = _with_newest_page(demands, too_large)
+    wanting = {
+        person: inf
+        for person, own in demands.items()
+        if any(demand.is_partly_read for demand in own.values())
+    }
+    shares, contested = divide_for(demands, first), divide_for(demands, wanting)
+    return replace(shares, contested=contested, too_large=too_large, under_way=under_way, used=used)
 
 
 def note_billed_stretch(connection: Connection, every: timedelta | None, pace: Pace) -> Shares:
     """Store each person's share of a provider's plan, and which rhythms it stretches."""
     if (quota := pace.quota) is None:
         return Shares({}, inf)
-    days, ordinary = quota.days_left, read_ordinary_searches(connection)
-    period = {"began": quota.began_at, "now": quota.now}
-    used = {row[0]: row[1] for row in connection.execute(_AUTOMATIC_SEARCHES, period)}
-
-    def divide_for(demands: _Demands) -> Shares:
-        needs = {
-            person: days * sum(one.checks_a_day * one.cost for one in own.values())
-            for person, own in demands.items()
-        }
-        divided = Shares.divide(share_of(pace) * days, needs, used)
-        return replace(divided, demands=demands, ordinary=ordinary)
-
-    shares = divide_for(read_domain_demands(connection, every, quota))
-    if too_large := _too_large_for_all(shares, days):
-        shares = divide_for(_with_newest_page(shares.demands, too_large))
+    shares = read_shares(connection, read_domain_demands(connection, every, quota), pace, quota)
     found, slower = dict[int, float](), dict[tuple[int, str], float]()
-    for person in shares.demands.keys() - shares.used_up:  # those wait for the next period instead
-        factors = shares.of_domains(person, days, shares.spare).stretch_by_domain()
+    for person in shares.demands:
+        own = shares.of_domains(person, quota.days_left, shares.spare)
+        factors = own.stretch_by_domain()
+        if not _whole(shares.left[person]):  # A watch that is usually on time has then stopped.
+            usual = own.renewed.stretch_by_domain()
+            factors = {name: factor if usual[name] > 1 else 1 for name, factor in factors.items()}
         least = min(factors.values())
         found |= {person: least} if least > 1 else {}
         slower |= {(person, name): factor for name, factor in factors.items() if factor > least}
-    limits = {one: used.get(one, 0) + _whole(left) for one, left in shares.left.items()}
+    limits = {one: shares.used.get(one, 0) + _whole(left) for one, left in shares.left.items()}
     store_stretches(connection, found, slower)
     connection.execute(_NOTE_SHARES, {"shares": json.dumps(limits, sort_keys=True)})
     return replace(shares, slower=slower)

@@ -79,18 +79,26 @@ def share_of(pace: Pace) -> float:
 def stretches(demands: Mapping[_Key, float], share: float) -> Mapping[_Key, float]:
     """Return by how much to stretch whose rhythm, so that all demands fit into the share."""
     return {
-        person: min(ceil(demands[person] / part * 4) / 4, _MAX_STRETCH) if part else _MAX_STRETCH
+        person: round_stretch(demands[person] / part if part else inf)
         for person, part in divide(demands, share).items()
         if demands[person] > part
     }
 
 
-def divide(demands: Mapping[_Key, float], total: float) -> dict[_Key, float]:
-    """Give everybody an equal part of a total. What some do not need goes to the others."""
-    parts = {}
-    for place, person in enumerate(sorted(demands, key=demands.__getitem__)):
-        parts[person] = min(demands[person], total / (len(demands) - place))
-        total -= parts[person]
+def round_stretch(factor: float) -> float:
+    """Return a factor in whole quarters from 1 on, so that an interval seldom changes."""
+    return max(ceil(min(factor, _MAX_STRETCH) * 4) / 4, 1)
+
+
+def divide(
+    demands: Mapping[_Key, float], total: float, weights: Mapping[_Key, float] | None = None
+) -> dict[_Key, float]:
+    """Divide a total equally or by `weights`. What some do not need goes to the others."""
+    weight_of = weights or dict.fromkeys(demands, 1.0)
+    parts, weight = {}, sum(weight_of[key] for key in demands)
+    for key in sorted(demands, key=lambda key: demands[key] / weight_of[key]):
+        parts[key] = min(demands[key], total * weight_of[key] / weight, total)
+        total, weight = total - parts[key], weight - weight_of[key]
     return parts
 
 

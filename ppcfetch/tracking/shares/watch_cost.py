@@ -127,14 +127,17 @@ def _describe_effect(
     """Return how often new watches would be checked, and whether they slow the person's others."""
     days = _MONTH / DAY
     together = DomainShares({**others, **new}, share, days, ordinary)
-    if any(name in new and new[name].cost > ordinary for name in together.too_large()):
+    if (too_large := together.too_large()) & new.keys():
         return _("A domain whose check does not fit into that gets only its newest 100 ads read.")
-    before = DomainShares(others, share, days, ordinary).stretch_by_domain()
-    after, sentences = together.stretch_by_domain(), []
+    alone = DomainShares(others, share, days, ordinary)
+    before = alone.with_costs(dict.fromkeys(alone.too_large(), 1)).stretch_by_domain()
+    after, sentences = together.with_costs(dict.fromkeys(too_large, 1)).stretch_by_domain(), []
     if (stretch := max(after[name] for name in new)) > 1:
         words = _("So checks would come only about every {}.")
         sentences.append(words.format(duration(every * stretch)))
-    if any(after[name] > before[name] for name in others):
+    if too_large - alone.too_large():
+        sentences.append(_("Your largest watch would get only its newest 100 ads read."))
+    elif any(after[name] > before[name] for name in others):
         sentences.append(_("Some of your other watches would be checked less often."))
     elif others:
         sentences.append(_("Your other watches keep their rhythm."))
@@ -166,6 +169,6 @@ def describe_growth(connection: Connection, domains: Sequence[DomainName]) -> st
         parts.append(_("and {} more").format(number(more)))
     words = _(
         "Watching has become dearer: {}. A watch keeps up with its domain, within your share of"
-        " the plan. If the share runs short, your largest domains are checked less often."
+        " the plan. If the share runs short, checks come less often, above all the dear ones."
     )
     return words.format("; ".join(parts))

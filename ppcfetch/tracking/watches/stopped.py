@@ -29,6 +29,7 @@ WHERE is_at_ceiling OR limited_by IS NOT NULL
 
 _WANTED_NOW = text(f"""
 SELECT user_id, domain, clock_timestamp() - min(every) AS interval_ago,
+    clock_timestamp() - min(every) * 1.25 AS longest_interval_ago,
     bool_or((continued_at > clock_timestamp() - every) IS NOT true) AS may_continue,
     bool_or((mark, walked_at) IS NOT NULL OR doubted_from IS NOT NULL) AS has_short_checks
 FROM ({DUE_TIMES}) times JOIN domains USING (domain)
@@ -70,5 +71,8 @@ def _may_replace(check: Row[Any], wish: Row[Any]) -> bool:
         return False  # It goes on by itself within a day.
     if check.limited_by and not (is_scheduled or check.is_read_all):
         return True  # It has not even had the searches of a look-up.
+    if not wish.has_short_checks and check.until is None and check.pages > 1:
+        # The cursor of a first check is worth keeping for an agreement on the next morning.
+        return bool(check.asked_at <= wish.longest_interval_ago)
     was_the_same = not wish.has_short_checks or (is_scheduled and check.until is not None)
     return not was_the_same or check.asked_at <= wish.interval_ago

@@ -37,7 +37,8 @@ PAYER_LIMITS: Mapping[WaitReason, str] = {
 LIMIT_CODES = [str(limit) for limit in PAYER_LIMITS]
 """The same as `jobs.wait_reason` has them."""
 
-# A stopped check proves nothing about the next one if the archive has fewer ads now.
+# A stopped check proves nothing about the next one if the archive has fewer ads now, or if its
+# list was out of order.
 _SIZES = text("""
 SELECT asked.domain, clock_timestamp() AS now, mark, walked_at, checked_at, ads, agreed_ads,
     short_requests, doubted_from, partly_read_ads, partly_read_mark, tried_pages, early_count
@@ -53,7 +54,7 @@ LEFT JOIN LATERAL (
     SELECT max(pages) AS tried_pages FROM domains JOIN fetches USING (domain)
     WHERE domain = asked.domain AND attempted_at IS DISTINCT FROM domains.checked_at
         AND needs_consent AND id > coalesce(complete_fetch_id, 0) AND pages > 1
-        AND (until IS NOT NULL OR domains.mark IS NULL)
+        AND (until IS NOT NULL AND in_order OR domains.mark IS NULL)
         AND finished_at > clock_timestamp() - CAST(:tried_again_after AS interval)
         AND (fetches.total_lower >= domains.total_upper
             AND fetches.total_upper > domains.total_upper) IS NOT true

@@ -1,5 +1,6 @@
 """A site and a worker with an emulated provider, on a clock that tests move."""
 
+import json
 import re
 import time
 from dataclasses import replace
@@ -60,6 +61,8 @@ class ChangingProvider(InProcess):
         self.providers = Gateway(self.calls)
         self.losses = []
         """What to raise, one after the other, once a search has been billed."""
+        self.is_frozen = False
+        """Whether SerpApi's rows are out of order, as when dates move on and places do not."""
 
     def answer(self, request):
         name = next((name for name in self.aliases if f"={name}" in request.url), None)
@@ -68,6 +71,10 @@ class ChangingProvider(InProcess):
         reply = super().answer(request)
         if self.losses and "engine=" in request.url and reply.status == 200:
             raise self.losses.pop()
+        if self.is_frozen and b'"ad_creatives"' in reply.body:
+            page = json.loads(reply.body)
+            page["ad_creatives"].reverse()
+            reply = Reply(reply.status, json.dumps(page).encode())
         if name:
             body = reply.body.replace(self.aliases[name].encode(), name.encode())
             return Reply(reply.status, body)

@@ -1,0 +1,74 @@
+"""When agreed first checks run, and how often a person's watches are checked afterwards.
+
+A first check goes before the same person's repeated checks, the cheapest first. It may use the rest
+of that person's share, except for a weekly check of the person's own and clients' domains.
+"""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
+from enum import Enum, auto
+from math import ceil, inf
+
+from ppcfetch.fetching.refresh.fetch import SAME_TOP, Fetch, WalkScope
+from ppcfetch.fetching.refresh.price import Size, estimate_regular_check, estimate_rest
+from ppcfetch.tracking.shares.domain_shares import DomainShares
+
+
+@dataclass(frozen=True, slots=True, order=True)
+class Rest:
+    """The searches that a partly read domain is expected to need."""
+
+    now: int
+    """To read on from where the last check has stopped."""
+    later: int
+    """To read on once a check of the newest page has replaced that check."""
+    regular: int
+    """For each check after the first."""
+
+
+class Start(Enum):
+    """When a first check can start."""
+
+    NOW = auto()
+    AFTER_RENEWAL = auto()
+    ABOVE_SHARE = auto()
+    ABOVE_ALLOWANCE = auto()
+
+
+def estimate_first_check(size: Size, stopped: Fetch) -> Rest:
+    """Return what a stopped first check still needs, provided that its cursor works.
+
+    After a pause, a price allows for all pages again, but only the running ads move to the top.
+    """
+    rest, regular = estimate_rest(size, stopped), estimate_regular_check(size, WalkScope())
+    unread = estimate_rest(size, replace(stopped, finished_at=None))
+    has_paused = stopped.finished_at is not None and size.now - stopped.finished_at > SAME_TOP
+    return Rest(min(rest, unread + regular * has_paused), unread + stopped.pages, regular)
+
+
+def room_for_first_check(shares: DomainShares, domain: str) -> float:
+    """Return the searches that a domain's agreed first check may use."""
+    others = sum(searches for name, searches in shares.weekly.items() if name != domain)
+    return shares.searches - ceil(others)
+
+
+def forecast_first_checks(
+    shares: DomainShares, rests: Mapping[str, Rest], per_day: int | None
+) -> tuple[dict[str, Start], DomainShares]:
+    """Return when each first check can start, and the shares after those that start now.
+
+    `per_day` is the person's daily allowance, if there is one.
+    """
+    starts = {}
+    for name in sorted(rests, key=lambda name: (rests[name], name)):
+        rest = rests[name]
+        if rest.now <= min(room_for_first_check(shares, name), per_day or inf):
+            starts[name] = Start.NOW
+            shares = shares.with_costs({name: rest.regular})
+            shares = replace(shares, searches=shares.searches - rest.now, has_agreed=True)
+        elif rest.later > room_for_first_check(shares.renewed, name):
+            starts[name] = Start.ABOVE_SHARE
+        else:
+            is_allowed = rest.later <= (per_day or inf)
+            starts[name] = Start.AFTER_RENEWAL if is_allowed else Start.ABOVE_ALLOWANCE
+    return starts, shares
