@@ -29,6 +29,7 @@ from ppcfetch.catalogue.views import AdQuery, AdSort, DomainPage, DomainQuery
 from ppcfetch.catalogue.window import FEW_PAYERS, PAYERS, outline_choice, read_choice
 from ppcfetch.days import archive_day, start_of
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.fetching.refresh.postgres.early_counts import read_early_counts
 from ppcfetch.verdicts.rule import Verdict
 from ppcfetch.verdicts.store import MARKED_OTHER
 
@@ -90,6 +91,7 @@ def read_details(
         active_payers=count_active_payers(connection, domain, as_of, payers),
         months=read_months(connection, domain, as_of) if page.complete else {},
         activity=read_activity(connection, [domain]).get(domain.name),
+        early_count=None if page.complete else read_early_counts(connection, [domain]).get(domain),
         newest=tuple(newest),
         repeats=read_repeats(
             connection,

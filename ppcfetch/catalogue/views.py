@@ -21,6 +21,7 @@ from ppcfetch.catalogue.named_domains import NamedDomains
 from ppcfetch.catalogue.payers import Payer
 from ppcfetch.catalogue.period import Period
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.fetching.refresh.early_count import EarlyCount
 from ppcfetch.errors import WaitReason
 from ppcfetch.fetching.permits.forecast import Forecast
 from ppcfetch.fetching.refresh.fetch import Fetch, Freshness
@@ -389,6 +390,8 @@ class DomainPage:
     """The IDs of those among `newest` that are new, but say what an older ad said."""
     activity: Activity | None = None
     """The running ads by day; None until a complete check has been counted."""
+    early_count: EarlyCount | None = None
+    """The running ads, until a check is complete."""
 
     @property
     def running_ads(self) -> int | None:

@@ -8,7 +8,7 @@ from markupsafe import Markup
 from ppcfetch.accounts.users import User
 from ppcfetch.catalogue.backlog import describe
 from ppcfetch.catalogue.views import DomainPage
-from ppcfetch.catalogue.words import advise_on_check
+from ppcfetch.catalogue.words import advise_on_check, describe_disorder
 from ppcfetch.fetching.refresh.fetch import Fetch, FetchReason, FetchState
 from ppcfetch.fetching.refresh.postgres.agreement import Rest
 from ppcfetch.fetching.refresh.postgres.spending import PAYER_LIMITS
@@ -48,6 +48,8 @@ def bar_for(
     else:
         bar = _with_previews(ended_bar(page, latest, window), page)
         bar = _with_button(bar, page, window, user)
+    if user and (disorder := describe_disorder(page)):
+        bar = replace(bar, detail=joined(bar.detail, disorder))
     if user and user.operator and (advice := advise_on_check(page)):
         bar = replace(bar, detail=joined(bar.detail, advice))
     return replace(bar, fetch_id=latest.id if latest else None)

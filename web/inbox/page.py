@@ -79,8 +79,15 @@ def show() -> str:
     late = read(read_late_watches, user, every) if may_be_late else ()
     began = news.began[:_FIRST_CHECKS]
     named = [one.domain for some in (began, found.failures, watched, look_ups) for one in some]
-    if questions := open_questions():
-        named += [one.domain for one in questions.checks]
+    questions = open_questions()
+    asked = [check.domain for check in questions.checks] if questions else []
+    late_notes = read(explain_late, user, late) if late else ()
+    explained = {*asked, *(domain for note in late_notes for domain in note.titles)}
+    busiest = None
+    if has_rows:
+        busiest = read_busiest_rows(
+            compared, user, archive_day(now), partly_read=found.partly_read, explained=explained
+        )
     return render_template(
         "inbox/page.html",
         questions=questions,
@@ -88,13 +95,13 @@ def show() -> str:
         whole=whole,
         found=found,
         stoppages=read(read_stoppages, user, follows=bool(found.count)),
-        late=read(explain_late, user, late) if late else (),
+        late=late_notes,
         growth=read(read_growth, user) if site().source.is_billed else "",
         news=news,
-        busiest=read_busiest_rows(compared, user, archive_day(now)) if has_rows else None,
+        busiest=busiest,
         now=now,
         chosen_list=chosen_list,
-        titles=read(read_titles, [*named, *found.unchecked_names]),
+        titles=read(read_titles, [*named, *asked, *found.unchecked_names]),
         watched=watched[:listed],
         rivals=read(read_rivals, user, [one.domain for one in watched]) if watched else (),
         watched_lists=watched_lists[:listed],

@@ -4,21 +4,26 @@ A process keeps the finished rows until the data of one of their domains, the vi
 those domains or the day has changed.
 """
 
-from collections.abc import Sequence
-from dataclasses import dataclass
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass, replace
 from datetime import date
 
 from flask import get_template_attribute, request
 
 from ppcfetch.catalogue.titles import read_brand_names
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reporting.inbox.busiest import read_busiest_with_version
 from ppcfetch.reporting.reports.facts import read_facts_of_busiest
 from ppcfetch.reporting.reports.period import Period
+from ppcfetch.words import _
 from web.domain_page.cache import page_cache
 from web.http.visitor import services
 from web.rendering.facts import show_side_by_side
+from web.rendering.uncharted import Uncharted, read_uncharted
 
 _ROWS = 6
+"""With a chart, and as many of partly read domains."""
+_SEE_NOTE = _("No chart yet: see the note at the top of this page.")
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,24 +35,44 @@ class _Busiest:
     """How many of the domains have no row."""
 
 
-def read_busiest_rows(domains: Sequence[str], viewer: int, today: date) -> _Busiest | None:
-    """Return the rows for the last 30 days, or None if no domain has been counted."""
+def read_busiest_rows(
+    domains: Sequence[str],
+    viewer: int,
+    today: date,
+    *,
+    partly_read: Sequence[str] = (),
+    explained: Collection[DomainName] = (),
+) -> _Busiest | None:
+    """Return the rows for the last 30 days, or None if no domain has been counted.
+
+    `explained` are the domains about which the page already has a note.
+    """
     read = services().catalogue.read
     busiest, version = read(read_busiest_with_version, domains, viewer, today, most=_ROWS)
-    if not busiest:
+    compared = set(partly_read).intersection(domains)
+    waiting = [DomainName(name) for name in partly_read if name in compared][:_ROWS]
+    uncharted = {
+        domain: replace(row, reason=_SEE_NOTE) if domain in explained else row
+        for domain, row in read_uncharted(waiting).items()
+    }
+    if not (count := len(busiest) + len(uncharted)):
         return None
+    version = version, uncharted
     cache, key = page_cache().inbox_rows, (request.script_root, viewer, *busiest)
     rows = cache.get(key, version)
     if rows is None:
-        rows = _render(busiest, viewer, today)
+        rows = _render(busiest, uncharted, viewer, today)
         cache.put(key, version, rows, len(rows))
-    return _Busiest(rows, len(busiest), len(domains) - len(busiest))
+    return _Busiest(rows, count, len(domains) - count)
 
 
-def _render(busiest: Sequence[str], viewer: int, today: date) -> str:
+def _render(
+    busiest: Sequence[str], uncharted: Mapping[DomainName, Uncharted], viewer: int, today: date
+) -> str:
     read = services().catalogue.read
     facts = read(read_facts_of_busiest, busiest, Period.until(today), viewer, most=_ROWS)
     side_by_side = get_template_attribute("parts/rivals.html", "side_by_side")
-    shown, names = show_side_by_side(facts, today, today), read(read_brand_names, [*facts])
-    rows: str = side_by_side(shown, names, root=request.script_root)
+    shown = {**show_side_by_side(facts, today, today), **dict.fromkeys(uncharted)}
+    names = read(read_brand_names, [*shown])
+    rows: str = side_by_side(shown, names, root=request.script_root, uncharted=uncharted)
     return rows

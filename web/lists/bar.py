@@ -123,13 +123,17 @@ def left_of(found: ListRows | Totals) -> str:
     return _("About {}–{} min left.").format(max(1, int(least)), ceil(most))
 
 
+def _describe_unread(unchecked: int, partly_read: int) -> str:
+    never = plural(
+        unchecked, "{} domain has not been checked yet.", "{} domains have not been checked yet."
+    )
+    partly = plural(partly_read, "{} domain is partly checked.", "{} domains are partly checked.")
+    return " ".join(words for words, count in ((never, unchecked), (partly, partly_read)) if count)
+
+
 def _ended(totals: Totals, backlog: Backlog) -> str:
     if totals.unread:
-        return plural(
-            totals.unread,
-            "{} domain has not been checked yet.",
-            "{} domains have not been checked yet.",
-        )
+        return _describe_unread(totals.unread - totals.partly_read, totals.partly_read)
     if totals.outdated:
         return plural(totals.outdated, "{} domain is outdated.", "{} domains are outdated.")
     if totals.tabs[Tab.FAILED]:

@@ -25,6 +25,7 @@ from web.lists.offers import describe_left_out, offer_links
 from web.lists.periods import describe_early_end, is_over, named_periods, period_of, readers_date
 from web.rendering.charts import offer_bars
 from web.rendering.facts import show_side_by_side, tell_standout
+from web.rendering.uncharted import read_uncharted
 
 STATES = {
     OfferState.NEW: _("New"),
@@ -103,6 +104,7 @@ def _facts(found: Overview) -> Mapping[str, object]:
         "facts_of": some,
         "idle": {domain for domain, one in some.facts.items() if one.running_ads == 0},
         "facts": {one: shown.get(one) for one in some.domains},
+        "uncharted": read_uncharted([domain for domain in some.domains if domain not in shown]),
         "names": names,
         "notes": {one.name: _("Your client") for one in roles.clients},
     }

@@ -8,13 +8,14 @@ from werkzeug.wrappers import Response as Answer
 from ppcfetch.archive.pace import read_pace
 from ppcfetch.catalogue.export import FileFormat
 from ppcfetch.reporting.reports.overview import is_list_unfinished
-from ppcfetch.tracking.lists.choice import RowChoice
+from ppcfetch.tracking.lists.choice import RowChoice, Tab
 from ppcfetch.tracking.lists.headlines import read_headlines, read_taken_down
 from ppcfetch.tracking.lists.lists import KeptList
 from ppcfetch.tracking.lists.rows import backlog_of_list, read_list_rows
 from ppcfetch.tracking.lists.strangers import has_flagged
 from ppcfetch.tracking.lists.table import PAGE, Table, Totals, read_table
 from ppcfetch.tracking.watches.finishing import read_last_forecast, read_waiting
+from ppcfetch.words import _
 from web.domain_page.payers import VERDICTS
 from web.domain_page.views import FILLS
 from web.http.visitor import require_user, services, site
@@ -32,6 +33,7 @@ from web.lists.table import (
     sentence_of,
 )
 from web.rendering.costs import cost_of_watching_list
+from web.rendering.uncharted import read_uncharted
 
 EVERY_SECONDS = 4
 SLOW_FROM = 1_000
@@ -69,7 +71,7 @@ def progress(list_id: int) -> Answer:
         if services().catalogue.read(is_list_unfinished, list_id):
             return make_response("", HTTPStatus.NO_CONTENT)
         return make_response(render_template("lists/reading_ended.html", kept=kept))
-    bar = _bar(list_id, _table(RowChoice(list_id), count=0).totals)
+    bar = _bar(kept, _table(RowChoice(list_id), count=0).totals)
     shown = request.args.get("shown", 0, type=int)
     if not shown and bar.read:
         return make_response(_render(kept), HTTPStatus.OK, FILLS)
@@ -93,13 +95,16 @@ def _table(choice: RowChoice, count: int = PAGE) -> Table:
     return services().catalogue.read(read_table, choice, viewer, window, count=count)
 
 
-def _bar(list_id: int, totals: Totals) -> ListBar:
+def _bar(kept: KeptList, totals: Totals) -> ListBar:
+    list_id, waiting = kept.id, ""
     backlog = services().catalogue.read(backlog_of_list, list_id)
     pace = services().catalogue.read(read_pace) if totals.running else None
     is_paced = pace is not None and pace.per_second
     last = services().catalogue.read(read_last_forecast, list_id) if is_paced else None
     forecast, requests = (last.end, last.requests) if last else (None, 0)
-    waiting = services().catalogue.read(read_waiting, list_id) if site().source.is_billed else ""
+    if site().source.is_billed:
+        is_told = kept.watched or kept.refresh_every  # in the sentence about the next check
+        waiting = services().catalogue.read(read_waiting, list_id, with_stopped=not is_told)
     window = site().stale_window
     return bar_of(
         totals, window, backlog, pace, forecast=forecast, requests=requests, waiting=waiting
@@ -109,16 +114,18 @@ def _bar(list_id: int, totals: Totals) -> ListBar:
 def _render(kept: KeptList) -> str:
     choice = choice_from(kept.id, request.args)
     table, read = _table(choice), services().catalogue.read
-    counts, bar = table.totals.tabs, _bar(kept.id, table.totals)
+    counts, bar = table.totals.tabs, _bar(kept, table.totals)
+    tabs = {**TABS, Tab.UNREAD: _("No complete check")} if table.totals.partly_read else TABS
     return render_template(
         "lists/show.html",
         watch_cost="" if kept.watched or kept.refresh_every else cost_of_watching_list(kept.id),
         choice=choice,
         rows=table.rows,
+        unread_rows=read_uncharted([row.domain for row in table.rows if row.is_partly_read]),
         count=table.count,
         totals=table.totals,
         pages=-(-table.count // PAGE),
-        tabs=[(tab, words, counts[tab]) for tab, words in TABS.items()],
+        tabs=[(tab, words, counts[tab]) for tab, words in tabs.items()],
         columns=COLUMNS,
         verdicts=VERDICTS,
         has_flagged=not table.totals.unreviewed and read(has_flagged, kept.id, require_user().id),

@@ -1,13 +1,15 @@
 """What pages say about the next automatic check of what the signed-in person follows."""
 
 from collections.abc import Collection
+from dataclasses import replace
 
+from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.tracking.lists.lists import KeptList
 from ppcfetch.tracking.lists.rows import domains_of_list
 from ppcfetch.tracking.watches.due import read_next_check
 from ppcfetch.words import _
-from web.http.visitor import current_user, services, site
+from web.http.visitor import current_user, require_user, services, site
 
 NEVER = _("Not checked automatically.")
 
@@ -20,6 +22,13 @@ def next_check(domains: Collection[DomainName | str] | None = None) -> str:
     named = None if domains is None else [DomainName(str(one)) for one in domains]
     found = services().catalogue.read(read_next_check, user.id, site().schedule_every, named)
     return found.sentence if found else ""
+
+
+def next_check_of_page(page: DomainPage) -> str:
+    """Return the sentence for a watched domain's page, whose bar tells of the archive's order."""
+    user, every, read = require_user().id, site().schedule_every, services().catalogue.read
+    found = read(read_next_check, user, every, [page.domain])
+    return replace(found, out_of_order=0).sentence if found else NEVER
 
 
 def next_check_of_list(kept: KeptList) -> str:

@@ -39,7 +39,7 @@ from web.rendering.formatting import (
     time_tag,
     video_address,
 )
-from web.rendering.next_check import next_check, next_check_of_list
+from web.rendering.next_check import next_check, next_check_of_list, next_check_of_page
 from web.rendering.shortcuts import QuickEnvironment
 
 ARCHIVE = _("Google’s public ad archive")
@@ -85,6 +85,7 @@ def install(app: Flask) -> None:
         name_or=name_or,
         next_check=next_check,
         next_check_of_list=next_check_of_list,
+        next_check_of_page=next_check_of_page,
         no_ads_label=_no_ads_label,
         no_ads_note=lambda: no_ads_note(site().only_country),
         number=number,

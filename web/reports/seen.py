@@ -45,7 +45,7 @@ def _evidence(report: CompetitorReport) -> object:
         for domain, one in report.facts.items()
     ]
     tops = (top for own in report.choices for top in (*own.listed, *own.further))
-    return figures, sorted(
+    return [*figures, *report.early_counts.items()], sorted(
         {one for top in tops for row in (top, *top.under) for one in row.event_ids}
     )
 

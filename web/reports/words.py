@@ -31,8 +31,10 @@ from ppcfetch.reporting.reports.unticked import key_of_ad
 from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.news.words.clause import Clause
 from ppcfetch.words import LOCALE, _, isolate, number, plain, plural
+from ppcfetch.words import day as format_day
 from web.lists.overview import name_period
 from web.rendering.facts import ShownFacts, axis_of_report, show_facts, tell_standout
+from web.rendering.uncharted import Uncharted
 from web.reports.chapters import chapters_of
 from web.reports.clauses import (
     counted_grounds,
@@ -55,6 +57,7 @@ def words_of(report: CompetitorReport, *, in_form: bool = False) -> Mapping[str,
     names, client = dict(report.names), brief.client
     names[client.name] = brief.client_name or names.get(client.name) or client.unicode
     facts = _show_facts(report)
+    counted = sorted([*facts, *report.early_counts], key=lambda domain: domain != client)
     ticked_ads = {
         domain: [one for one in own.ads if _key_of_ad(report, one) not in report.left_out]
         for domain, own in report.facts.items()
@@ -64,6 +67,8 @@ def words_of(report: CompetitorReport, *, in_form: bool = False) -> Mapping[str,
         "report_title": brief.title or usual.format(names[client.name]),
         "names": names,
         "facts": facts,
+        "counted": {domain: facts.get(domain) for domain in counted},
+        "uncharted": {domain: Uncharted(count) for domain, count in report.early_counts.items()},
         "shops": sorted(
             report.shops, key=lambda one: [client, *facts, one.domain].index(one.domain)
         ),
@@ -246,6 +251,10 @@ def _in_figures(report: CompetitorReport, facts: Mapping[DomainName, ShownFacts]
         domain, sentence = standout
         told = tell_figures(f"{sentence} {source}", facts[domain])
         return replace(told, grounds=[domain.name, *told.grounds])
+    if early := report.early_counts.get(client):
+        ads = plural(early.ads, "{} running ad", "{} running ads")
+        ads = ads if early.is_exact else _("at least {}").format(ads)
+        return Clause((_("Your site had {} on {}.").format(ads, format_day(early.day)),))
     own = facts.get(client)
     if own is None or not own.figure:
         return Clause((_("There are no figures for your site in this period."),))
@@ -280,8 +289,9 @@ def _describe_rivals_without_rows(
 def _uncounted(report: CompetitorReport) -> Sequence[str]:
     """Return the names of the domains without facts, and how many more there are."""
     named = (*report.compared, *report.unchecked_names)
-    names = [one.unicode for one in named if one not in report.facts]
-    rest = report.unchecked - len(report.unchecked_names)
+    counted = {*report.facts, *report.early_counts}
+    names = [domain.unicode for domain in named if domain not in counted]
+    rest = report.unchecked - len({*report.unchecked_names, *report.early_counts})
     return [*names, _("{} more").format(number(rest))] if rest else names
 
 

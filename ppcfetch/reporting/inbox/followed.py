@@ -19,7 +19,7 @@ _OLDEST = 100
 
 _SCOPE = planned_once(f"""
 WITH followed AS MATERIALIZED (
-    SELECT domain, coalesce(checked_at, partly_read_at) AS checked_at,
+    SELECT domain, coalesce(checked_at, partly_read_at) AS checked_at, partly_read_at, early_count,
         {MAY_BE_FAILING} AS may_be_failing
     FROM ({followed_by(":viewer")}) own LEFT JOIN domains USING (domain)
 ), whole AS MATERIALIZED (
@@ -27,7 +27,9 @@ WITH followed AS MATERIALIZED (
         min(coalesce(checked_at, 'epoch')) AS oldest,
         count(*) FILTER (WHERE checked_at > :since) AS checked,
         array_agg(domain) FILTER (WHERE checked_at IS NULL OR checked_at <= :outdated) AS unchecked,
-        array_agg(domain) FILTER (WHERE may_be_failing) AS doubted
+        array_agg(domain) FILTER (WHERE may_be_failing) AS doubted,
+        array_agg(domain ORDER BY early_count DESC NULLS LAST, domain)
+            FILTER (WHERE partly_read_at IS NOT NULL) AS partly_read
     FROM followed
 ), failed AS MATERIALIZED (
     SELECT domains.domain, id, finished_at, error
@@ -39,7 +41,7 @@ WITH followed AS MATERIALIZED (
         ORDER BY id DESC LIMIT 1
     ) latest
 )
-SELECT domains, checked, now() - oldest AS longest_unchecked,
+SELECT domains, checked, partly_read, now() - oldest AS longest_unchecked,
     ARRAY(
         (SELECT domain FROM followed ORDER BY checked_at NULLS FIRST LIMIT {_OLDEST})
         UNION SELECT domain FROM followed JOIN fetches USING (domain) WHERE state = 'active'
@@ -86,6 +88,8 @@ class Scope:
     failures: Sequence[Failure]
     longest_unchecked: timedelta = timedelta(0)
     """Since the oldest of their last checks; decades if one was never checked."""
+    partly_read: Sequence[str] = ()
+    """The domains whose first check has stopped at its ceiling, the most running ads first."""
 
     @property
     def count(self) -> int:
@@ -107,6 +111,7 @@ def read_scope(
         soonest=found.soonest,
         failed=found.failed,
         longest_unchecked=found.longest_unchecked or timedelta(0),
+        partly_read=found.partly_read or (),
         failures=[
             Failure(DomainName(domain), fetch_id, datetime.fromisoformat(at), error)
             for domain, fetch_id, at, error in found.failures

@@ -12,6 +12,8 @@ from ppcfetch.catalogue.titles import read_brand_names
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.fetching.refresh.early_count import EarlyCount
+from ppcfetch.fetching.refresh.postgres.early_counts import read_early_counts
 from ppcfetch.reporting.reports.brand_use import BrandUse, read_brand_uses
 from ppcfetch.reporting.reports.changes import (
     Change,
@@ -107,6 +109,8 @@ class CompetitorReport:
     """The ads in which rivals name the client. Only the ticked ones are among the changes."""
     repeats: Mapping[str, str] = field(default_factory=dict)
     """For the key of an ad that repeats an unticked ad's words or picture, the key of that ad."""
+    early_counts: Mapping[DomainName, EarlyCount] = field(default_factory=dict)
+    """The running ads of the partly read domains, which have no `facts`."""
 
     @property
     def offered_rows(self) -> Sequence[Change]:
@@ -132,7 +136,8 @@ def read_competitor_report(
         is_over = brief.period.last < archive_day(basis.made_at)
     domains = [one.domain for one in basis.standings]
     rivals = [one for one in domains if one != brief.client]
-    usual = read_brand_names(connection, {*domains, *basis.unchecked_names})
+    early_counts = _read_early_counts(connection, basis)
+    usual = read_brand_names(connection, {*domains, *basis.unchecked_names, *early_counts})
     names = {domain: brief.edits.names.get(domain, name) for domain, name in usual.items()}
     mentions = read_mention_rows(connection, brief, names)
     every = read_changes(
@@ -186,7 +191,16 @@ def read_competitor_report(
         ),
         shops=Unticked(left_out, choices).shorten_quotes(connection, shops),
         more_shops=basis.listed - len(shops),
+        early_counts=early_counts,
     )
+
+
+def _read_early_counts(connection: Connection, basis: Report) -> Mapping[DomainName, EarlyCount]:
+    """Return none for a link of an earlier release, whose author has seen no such count."""
+    brief = basis.brief
+    if brief.listed_by or not basis.unchecked:
+        return {}
+    return read_early_counts(connection, [brief.client, *(brief.rivals or basis.unchecked_names)])
 
 
 def _read_unseen_keys(connection: Connection, brief: Brief, every: Sequence[Changes]) -> set[str]:

@@ -179,6 +179,8 @@ class ListedDomain:
     taken_down_on: date | None = None
     """The day of a takedown that lasts. Only `with_takedowns` fills it in."""
     running_ads: int | None = None
+    is_partly_read: bool = False
+    """Whether some ads are stored, although no check is complete."""
 
     @property
     def largest_label(self) -> str | None:
@@ -304,6 +306,7 @@ def _unread(row: Row[Any]) -> ListedDomain:
         is_running=row.is_running,
         is_asking=row.is_asking,
         is_rival=row.is_rival,
+        is_partly_read=bool(row.ads),
     )
 
 

@@ -84,6 +84,7 @@ SELECT now() AS now, bool_or(is_missing) AS is_missing, ARRAY[{_COUNTS}] AS tabs
     count(*) FILTER (WHERE attempted_at >= (SELECT now() - :pace)) AS ended,
     min(attempted_at) FILTER (WHERE attempted_at >= (SELECT now() - :pace)) AS ended_since,
     count(checked_at) FILTER (WHERE running_ads IS NULL AND active > 0) AS uncounted,
+    count(*) FILTER (WHERE checked_at IS NULL AND ads > 0) AS partly_read,
     ARRAY(
         SELECT domain FROM every WHERE {{tab}} ORDER BY {{order}} domain OFFSET :start LIMIT :count
     ) AS domains
@@ -112,6 +113,8 @@ class Totals:
     ended_since: datetime | None
     uncounted: int = 0
     """Checked domains that may have running ads, which a sweep has yet to count."""
+    partly_read: int = 0
+    """The `unread` domains of which some ads are stored."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -185,4 +188,5 @@ def totals_of(found: ListRows, window: timedelta = timedelta.max) -> Totals:
         ended=len(ended),
         ended_since=min(ended, default=None),
         uncounted=sum(row.running_ads is None and bool(row.active) for row in rows),
+        partly_read=sum(row.is_partly_read for row in rows),
     )

@@ -94,7 +94,15 @@ SELECT greatest(
     count(*) FILTER (WHERE EXISTS (SELECT FROM quota) AND (
         SELECT postpones_full FROM domains JOIN fetches ON fetches.id = complete_fetch_id
         WHERE domains.domain = fastest.domain
-    )) AS postponed
+    )) AS postponed,
+    count(*) FILTER (WHERE needs_consent AND (
+        SELECT partly_read_at IS NOT NULL FROM domains WHERE domains.domain = fastest.domain
+    )) AS partly_read,
+    count(*) FILTER (WHERE EXISTS (SELECT FROM quota) AND (
+        SELECT bool_or(NOT in_order AND (pages > 1 OR state <> 'done'))
+        FROM domains JOIN fetches ON fetches.id IN (complete_fetch_id, running.fetch_id)
+        WHERE domains.domain = fastest.domain AND checked_at IS NOT NULL
+    )) AS out_of_order
 FROM (
     SELECT DISTINCT ON (domain) domain, stretch, every,
         min(due_at) OVER (PARTITION BY domain) AS due_at
@@ -133,6 +141,10 @@ class NextCheck:
     limits: Sequence[str] = ()
     """For each check that waits for a limit of its payer, the `WaitReason`."""
     is_all_waiting: bool = False
+    partly_read: int = 0
+    """How many of the `unconfirmed` domains have no complete check. Their own rows say why."""
+    out_of_order: int = 0
+    """How many domains cost more searches than usual, because the archive is out of order."""
 
     @property
     def is_stretched(self) -> bool:
@@ -142,8 +154,21 @@ class NextCheck:
     @property
     def sentence(self) -> str:
         """All of it, for a page."""
+        dearer = plural(
+            self.out_of_order,
+            "The archive lists the ads of {} domain out of order. While that lasts, each check has"
+            " to read all its ads, which costs more searches.",
+            "The archive lists the ads of {} domains out of order. While that lasts, each check has"
+            " to read all their ads, which costs more searches.",
+        )
+        return f"{self._schedule} {dearer}" if self.out_of_order else self._schedule
+
+    @property
+    def _schedule(self) -> str:
+        stopped = self.unconfirmed - self.partly_read
         if self.is_all_unconfirmed:
-            return describe_limits(self.unconfirmed, ())
+            newest = _("Only the newest ads are checked until all have been read once.")
+            return describe_limits(stopped, ()) or self.held or newest
         if self.held:
             return self.held
         wait = self.at - self.now
@@ -154,7 +179,7 @@ class NextCheck:
             when = _("A check is under way.")
         elif wait < SOON:
             when = "" if self.is_all_waiting else _("The next check is due.")
-        waiting = describe_limits(self.unconfirmed, self.limits)
+        waiting = describe_limits(stopped, self.limits)
         postponed = plural(
             self.postponed,
             "The full check of {} domain is postponed: it does not fit your share or allowance."
@@ -242,4 +267,6 @@ def read_next_check(
         postponed=row.postponed,
         limits=tuple(row.limits),
         is_all_waiting=row.unconfirmed + len(row.limits) == row.domains,
+        partly_read=row.partly_read,
+        out_of_order=row.out_of_order,
     )

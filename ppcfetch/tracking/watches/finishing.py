@@ -21,16 +21,21 @@ UNION
 """)
 
 _WAITING = text(f"""
-SELECT count(*) FILTER (WHERE needs_consent), array_remove(array_agg(limited_by), NULL)
-FROM list_domains JOIN ({RUNNING}) running USING (domain) WHERE list_id = :list
+SELECT count(*) FILTER (WHERE needs_consent AND partly_read_at IS NULL),
+    array_remove(array_agg(limited_by), NULL)
+FROM list_domains JOIN ({RUNNING}) running USING (domain) JOIN domains USING (domain)
+WHERE list_id = :list
 """)
 
 
-def read_waiting(connection: Connection, list_id: int) -> str:
-    """Return why some checks of a list have no end in sight; empty if none waits."""
+def read_waiting(connection: Connection, list_id: int, *, with_stopped: bool = True) -> str:
+    """Return why some checks of a list have no end in sight; empty if none waits.
+
+    The stopped check of a partly read domain is left to that domain's row.
+    """
     values = {"list": list_id, "limits": LIMIT_CODES}
     unconfirmed, limits = connection.execute(_WAITING, values).one()
-    return describe_limits(unconfirmed, limits or ())
+    return describe_limits(unconfirmed if with_stopped else 0, limits or ())
 
 
 def read_last_forecast(connection: Connection, list_id: int) -> Forecast | None:

@@ -115,7 +115,7 @@ def test_a_list_shows_its_running_ads_and_which_check_is_missing(site, ada):
 
     assert "1 running ad" in calm
     assert "No entries for this period." in calm
-    assert "Its ads have not all been counted yet" in in_sight(ada, "/lists/5")
+    assert "It has never been checked. Open its page" in in_sight(ada, "/lists/5")
 
 
 def test_earlier_news_does_not_offer_the_day_of_the_title(site, ada):

@@ -145,7 +145,7 @@ def test_nothing_is_drawn_from_an_incomplete_first_check(site):
 
     assert texts(site.visitor(), f"/domains/{CLIENT}", ".year") == [
         (
-            "Running ads 9 found so far The chart needs all ads."
+            f"at least 9 running ads on {day(archive_today())} The chart needs all ads."
             f" It appears after the first complete check. All countries. {HIDES_ADS}"
         )
     ]

@@ -56,6 +56,7 @@ FROM domains, LATERAL (
     )) AS day
 ) known
 WHERE domain = ANY(CAST(:domains AS text[])) AND checked_at IS NULL AND ads > 0
+ORDER BY domain
 """)
 
 _CALENDAR = {"zone": PACIFIC.key, "lag": LAG.days}

@@ -1,17 +1,25 @@
 """A partly read domain has a count of its running ads, and says why it has no chart."""
 
+import json
+from dataclasses import replace
+
 import pytest
 from lxml import html
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.early_count import EarlyCount
 from ppcfetch.fetching.refresh.postgres.early_counts import read_early_counts
-from tests.contract.tracking.over_time.billed_rig import START
+from ppcfetch.tracking.events.activity import count_queued
+from tests.contract.tracking.over_time.billed_rig import DAY, START
 from tests.contract.tracking.over_time.shops import Account
-from tests.contract.tracking.over_time.test_watches import ASKS_AT_3, SHOP
+from tests.contract.tracking.over_time.test_watches import ASKS_AT_3, SHOP, grow, live
+from tests.contract.tracking.over_time.year.installation import Person
+from tests.contract.web.test_competitor_report import link_of
 
 pytestmark = pytest.mark.proof
 
+CLIENT = "client.example"
+REASONS = "//*[contains(@class, 'no-chart')]"
 PAGE = f"/domains/{SHOP}"
 
 
@@ -32,6 +40,29 @@ def count_of(site):
     return site.site.services.catalogue.read(read_early_counts, [domain]).get(domain)
 
 
+def watch_list(site, *rivals):
+    site.shops[CLIENT] = [Account(40, 10)]
+    body = {"name": "Shops", "domains": [CLIENT], "rivals": rivals, "watch": True}
+    key = {"Authorization": f"Bearer {site.ada.key}"}
+    made = site.ada.browser.post("/api/v1/lists", json=body, headers=key)
+    site.worker.work()
+    count_queued(site.worker.engine, DAY)
+    return f"/lists/{made.json['id']}"
+
+
+def reverse_pages(site):
+    """Make the provider list each page backwards, until `site.emulator.answer` is deleted."""
+    in_order = site.emulator.answer
+
+    def answer(request):
+        reply = in_order(request)
+        body = json.loads(reply.body)
+        body.get("ad_creatives", []).reverse()
+        return replace(reply, body=json.dumps(body).encode())
+
+    site.emulator.answer = answer
+
+
 @pytest.mark.quick
 def test_the_price_of_watching_is_nearly_that_after_the_complete_check(site):
     site.look_up(SHOP)
@@ -43,3 +74,76 @@ def test_the_price_of_watching_is_nearly_that_after_the_complete_check(site):
 
     assert count_of(site) is None
     assert "Watching costs about 87 searches" in read(site.ada, PAGE)
+    count_queued(site.worker.engine, DAY)
+    assert read(site.ada, PAGE, "//h2[@id='running']").startswith("230 running ads")
+
+
+@pytest.mark.parametrize(("running", "count"), [(50, "50"), (230, "230"), (700, "at least 300")])
+def test_pages_and_reports_keep_the_count_and_its_day_through_checks_of_the_newest_page(
+    site, running, count
+):
+    site.shops[SHOP] = [Account(850, running)]
+    path = watch_list(site, SHOP)
+    grow(site, 5)
+    site.worker.passes(5 * DAY)
+
+    live(site)
+
+    assert site.checks(SHOP)[-1] == ("refresh", "partial")
+    link = link_of(site.ada.browser, site.ada.get(f"{path}/report"))
+    said = f"{count} running ads on 1 Nov 2026"
+    for address in (PAGE, path, "/", link):
+        assert read(site.ada, address, "(//*[@class='tally'])[last()]") == said
+    assert f"{count} on 1 Nov 2026" in read(site.ada, path, "//table")
+    assert read(site.ada, link, REASONS) == ""
+    assert "no figures for shop" not in read(site.ada, link, "//body")
+    assert site.ada.get(f"/api/v1/domains/{SHOP}").json["running_ads"] is None
+    assert site.postgres.run("SELECT domain FROM domain_activity") == [(CLIENT,)]
+
+
+def test_a_list_out_of_order_gives_only_a_lower_bound(site):
+    reverse_pages(site)
+
+    site.look_up(SHOP)
+
+    assert "at least 230 running ads on 1 Nov 2026" in read(site.ada, PAGE)
+    assert "Watching costs up to" in read(site.ada, PAGE)
+
+
+def test_a_check_that_passes_the_running_ads_a_day_later_gives_only_a_lower_bound(site):
+    site.shops[SHOP] = [Account(850, 450)]
+    site.look_up(SHOP)
+    site.worker.passes(DAY)
+
+    site.ada.post(f"{PAGE}/refresh", read_all="yes", max_searches=3)
+    site.worker.work()
+
+    assert count_of(site) == EarlyCount(450, START.date())
+
+
+def test_a_list_says_once_why_a_row_has_no_chart(site):
+    path = watch_list(site, SHOP)
+    site.site.services.lists.add(int(path.split("/")[-1]), site.ada.id, [DomainName("new.example")])
+
+    page = read(site.ada, path)
+
+    assert "1 domain has not been checked yet. 1 domain is partly checked." in page
+    assert page.count("It has never been checked.") == 1
+    assert read(site.ada, path, f"({REASONS})[2]") == read(site.ada, path, f"({REASONS})[last()]")
+    assert "ceiling" not in page
+
+
+def test_pages_say_once_that_checks_are_dearer_while_the_archive_is_out_of_order(site):
+    site.shops[SHOP] = [Account(250, 20)]
+    path = watch_list(site, SHOP)
+    reverse_pages(site)
+
+    live(site)
+
+    [(check,)] = site.postgres.run("SELECT max(id) FROM fetches WHERE domain = :shop", shop=SHOP)
+    for address in (PAGE, path, "/", f"{PAGE}/fetches/{check}"):
+        assert read(site.ada, address).count("out of order") == 1, address
+    assert "of 1 domain out of order" in read(site.ada, path)  # One page costs no more.
+    del site.emulator.answer
+    live(site)
+    assert "out of order" not in read(site.ada, PAGE) + read(site.ada, path)

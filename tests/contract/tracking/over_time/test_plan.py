@@ -156,7 +156,7 @@ def test_a_first_check_stops_and_says_what_the_rest_costs(start):
     assert (
         "stopped 2 months ago. The rest costs about 5 searches, at most 7. The plan has 250" in page
     )
-    assert "1 check has stopped at its ceiling. “Read all” on its page" in page
+    assert "stopped at its ceiling" not in page
     assert "under way" not in page
     assert 'name="read_all" value="yes"' in page
 

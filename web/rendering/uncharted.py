@@ -1,0 +1,29 @@
+"""What a row shows in place of a chart: the early count, why there is no more, and what helps."""
+
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass
+
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.fetching.refresh.early_count import EarlyCount
+from ppcfetch.fetching.refresh.postgres.early_counts import read_early_counts
+from ppcfetch.tracking.lists.uncharted import read_missing_chart_reasons
+from web.http.visitor import require_user, services, site
+
+
+@dataclass(frozen=True, slots=True)
+class Uncharted:
+    """The row of a domain without a chart."""
+
+    count: EarlyCount | None
+    reason: str = ""
+    """Empty in reports, because a client must not read about the author's plan."""
+
+
+def read_uncharted(domains: Collection[DomainName]) -> Mapping[DomainName, Uncharted]:
+    """Return the rows of some domains without a chart, as the signed-in person sees them."""
+    if not domains:
+        return {}
+    read = services().catalogue.read
+    counts = read(read_early_counts, domains)
+    reasons = read(read_missing_chart_reasons, domains)
+    return {domain: Uncharted(counts.get(domain), reasons[domain.name]) for domain in domains}
