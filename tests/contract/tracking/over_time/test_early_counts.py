@@ -2,6 +2,7 @@
 
 import json
 from dataclasses import replace
+from pathlib import Path
 
 import pytest
 from lxml import html
@@ -20,6 +21,7 @@ pytestmark = pytest.mark.proof
 
 CLIENT = "client.example"
 REASONS = "//*[contains(@class, 'no-chart')]"
+MIGRATION = Path(__file__).parents[4] / "migrations/versions/0075_early_counts.sql"
 PAGE = f"/domains/{SHOP}"
 
 
@@ -99,6 +101,20 @@ def test_pages_and_reports_keep_the_count_and_its_day_through_checks_of_the_newe
     assert "no figures for shop" not in read(site.ada, link, "//body")
     assert site.ada.get(f"/api/v1/domains/{SHOP}").json["running_ads"] is None
     assert site.postgres.run("SELECT domain FROM domain_activity") == [(CLIENT,)]
+
+
+def test_the_upgrade_counts_a_check_that_an_earlier_release_has_stopped(site):
+    site.look_up(SHOP)
+    site.postgres.run(
+        "UPDATE domains"
+        " SET early_count = NULL, early_count_day = NULL, is_early_count_exact = false"
+    )
+    site.worker.passes(9 * DAY)
+    assert count_of(site) == EarlyCount(230, START.date())
+
+    site.postgres.run(MIGRATION.read_text().split("\n\n")[-1])
+
+    assert count_of(site) == EarlyCount(230, START.date(), is_exact=True)
 
 
 def test_a_list_out_of_order_gives_only_a_lower_bound(site):
