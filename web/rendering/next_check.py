@@ -7,6 +7,7 @@ from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.tracking.lists.lists import KeptList
 from ppcfetch.tracking.lists.rows import domains_of_list
+from ppcfetch.tracking.shares.outlook import read_waiting_reasons
 from ppcfetch.tracking.watches.due import read_next_check
 from ppcfetch.words import _
 from web.http.visitor import current_user, require_user, services, site
@@ -28,6 +29,9 @@ def next_check_of_page(page: DomainPage) -> str:
     """Return the sentence for a watched domain's page, whose bar tells of the archive's order."""
     user, every, read = require_user().id, site().schedule_every, services().catalogue.read
     found = read(read_next_check, user, every, [page.domain])
+    if found and found.partly_read:
+        reasons = read(read_waiting_reasons, user, [page.domain], every)
+        return reasons.get(page.domain.name, found.sentence)
     return replace(found, out_of_order=0).sentence if found else NEVER
 
 

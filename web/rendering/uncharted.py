@@ -7,6 +7,8 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.early_count import EarlyCount
 from ppcfetch.fetching.refresh.postgres.early_counts import read_early_counts
 from ppcfetch.tracking.lists.uncharted import read_missing_chart_reasons
+from ppcfetch.tracking.shares.outlook import read_waiting_reasons
+from ppcfetch.words import _
 from web.http.visitor import require_user, services, site
 
 
@@ -25,5 +27,9 @@ def read_uncharted(domains: Collection[DomainName]) -> Mapping[DomainName, Uncha
         return {}
     read = services().catalogue.read
     counts = read(read_early_counts, domains)
-    reasons = read(read_missing_chart_reasons, domains)
+    reasons = dict(read(read_missing_chart_reasons, domains))
+    if counts and site().source.is_billed:
+        waiting = read(read_waiting_reasons, require_user().id, domains, site().schedule_every)
+        for name, reason in waiting.items():
+            reasons[name] = _("No chart yet. {}").format(reason)
     return {domain: Uncharted(counts.get(domain), reasons[domain.name]) for domain in domains}

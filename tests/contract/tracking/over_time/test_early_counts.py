@@ -145,8 +145,27 @@ def test_a_list_says_once_why_a_row_has_no_chart(site):
 
     assert "1 domain has not been checked yet. 1 domain is partly checked." in page
     assert page.count("It has never been checked.") == 1
-    assert read(site.ada, path, f"({REASONS})[2]") == read(site.ada, path, f"({REASONS})[last()]")
+    assert page.count("once you agree") == read(site.ada, PAGE).count("once you agree") == 1
     assert "ceiling" not in page
+    assert "see the note at the top" in read(site.ada, "/", REASONS)
+    site.postgres.run("UPDATE lists SET shared = true")
+    ben = Person(site.site, "ben", operator=False)
+    assert read(ben, path).count("“Read all” on its page") == 1
+    assert "once you agree" not in read(ben, path) + read(ben, PAGE)
+
+
+@pytest.mark.parametrize(
+    ("state", "reason"),
+    [("active", "has been requested"), ("failed", "failed"), ("cancelled", "was stopped")],
+)
+def test_a_row_says_what_became_of_its_first_check(site, state, reason):
+    path = watch_list(site, SHOP)
+    site.postgres.run("UPDATE domains SET partly_read_at = NULL")
+    site.postgres.run(
+        "UPDATE fetches SET state = :state, needs_consent = false WHERE needs_consent", state=state
+    )
+
+    assert read(site.ada, path).count(f"Its first check {reason}.") == 1
 
 
 def test_pages_say_once_that_checks_are_dearer_while_the_archive_is_out_of_order(site):
