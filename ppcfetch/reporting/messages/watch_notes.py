@@ -92,7 +92,7 @@ def _describe_asked(connection: Connection, asked: Sequence[FirstCheck]) -> str:
         return ""
     words = _(
         "Only the newest ads of {} are checked. Reading all costs {}. Until you agree in your"
-        " inbox, each check reads 100 ads for one search, and you get no counts, offers or"
+        " inbox, each check reads 100 ads for one search, and you get no chart, offers or"
         " takedowns."
     )
     return words.format(_name(connection, [one.domain for one in asked]), describe_searches(asked))
@@ -104,7 +104,7 @@ def _describe_postponed(connection: Connection, domains: Sequence[DomainName]) -
     words = _(
         "The full check of {} is postponed: it does not fit the watcher’s share or allowance."
         " Short checks go on, but cannot confirm a takedown. A domain that was never read whole"
-        " has no counts or offers meanwhile. You can start the full check on its page."
+        " has no chart or offers meanwhile. You can start the full check on its page."
     )
     return words.format(_name(connection, domains))
 
