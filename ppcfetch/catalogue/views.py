@@ -21,9 +21,9 @@ from ppcfetch.catalogue.named_domains import NamedDomains
 from ppcfetch.catalogue.payers import Payer
 from ppcfetch.catalogue.period import Period
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.fetching.refresh.early_count import EarlyCount
 from ppcfetch.errors import WaitReason
 from ppcfetch.fetching.permits.forecast import Forecast
+from ppcfetch.fetching.refresh.early_count import EarlyCount
 from ppcfetch.fetching.refresh.fetch import Fetch, Freshness
 from ppcfetch.pool import Pool
 from ppcfetch.queue.pause import Pause
