@@ -60,6 +60,8 @@ class WaitReason(StrEnum):
     EMPTY_PAGE = "empty_page"
     DISK_FULL = "disk_full"
     RATE_LIMIT = "rate_limit"
+    CURSOR_FAILS = "cursor_fails"
+    TOP_ANSWERS = "top_answers"
 
     @classmethod
     def of(cls, stored: str | None) -> "WaitReason | None":

@@ -21,6 +21,7 @@ from ppcfetch.errors import (
     NoPermit,
     NotYet,
     Permanent,
+    Retryable,
     WaitReason,
 )
 from ppcfetch.fetching.refresh.fetch import WalkTask
@@ -146,7 +147,10 @@ def _page_or_restart(
     source may answer an expired cursor with no ads, which must not pass for the end of the list.
     """
     is_foreign = before.cursor is not None and before.provider != issuer
+    job, may_have_expired = run.lease.job, before.is_old and before.may_restart
     try:
+        if may_have_expired and job.wait_reason is WaitReason.CURSOR_FAILS:
+            yield from _rule_out_outage(run, query, access)
         page = yield from _next_page(run, query, before, access)
     except NoPermit:
         raise NoPermit(before.to_json()) from None  # a restart is no stored step
@@ -157,6 +161,8 @@ def _page_or_restart(
             return before.from_the_top()
         if isinstance(error, ArchiveRejected) and before.may_restart:
             return before.restart()
+        if may_have_expired and isinstance(failure, ArchiveUnavailable | ArchiveChanged):
+            return _restart_if_expired(job, before, error)
         raise
     if is_foreign and not (page.ads and keeps_order(before, page)):
         return before.from_the_top()
@@ -166,6 +172,32 @@ def _page_or_restart(
             raise ArchiveRejected(NOTHING_LEFT)
         return before.restart()
     return page
+
+
+def _restart_if_expired(job: Job, before: Checkpoint, error: Permanent | Retryable) -> Checkpoint:
+    """Return the beginning of the lap if an old cursor is to blame for the error; else raise it.
+
+    A source may answer an expired cursor as it does in an outage, which must not cost the pages
+    that have been read. So after two failures the next run asks for the top of the list, and the
+    cursor is given up if it still fails once the top has answered. The job's `wait_reason` holds
+    these steps, because a run may get only one request, and an open breaker counts no attempts.
+    """
+    if job.wait_reason is WaitReason.TOP_ANSWERS:
+        return before.restart()
+    if job.wait_reason is WaitReason.CURSOR_FAILS:  # The top has failed too.
+        raise error
+    if isinstance(error, Permanent):
+        raise ArchiveUnavailable(str(error), reason=WaitReason.CURSOR_FAILS) from error
+    if job.error:
+        error.reason = WaitReason.CURSOR_FAILS
+    raise error
+
+
+def _rule_out_outage(run: Run, query: Query, access: ArchiveAccess) -> Generator[None, None, None]:
+    """Ask for the top of the list, and store nothing. Raises: NotYet if the source answers."""
+    yield from fetch_page(run, replace(query, bypasses_cache=True), None, access=access)
+    message = "the archive answers, so the check tries once more to go on where it stopped"
+    raise NotYet(message, reason=WaitReason.TOP_ANSWERS)
 
 
 def _next_page(
