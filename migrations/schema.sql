@@ -1321,6 +1321,7 @@ CREATE TABLE fetches (
     postpones_full boolean DEFAULT false NOT NULL,
     is_doubted boolean DEFAULT false NOT NULL,
     needs_consent boolean DEFAULT false NOT NULL,
+    broke_off boolean DEFAULT false NOT NULL,
     CONSTRAINT fetches_kind_check CHECK ((kind = ANY (ARRAY['full'::text, 'refresh'::text]))),
     CONSTRAINT fetches_state_check CHECK ((state = ANY (ARRAY['active'::text, 'done'::text, 'partial'::text, 'failed'::text, 'cancelled'::text])))
 );
@@ -1350,6 +1351,8 @@ COMMENT ON COLUMN fetches.postpones_full IS 'a full check was due, but did not f
 COMMENT ON COLUMN fetches.is_doubted IS 'it missed ads, and the next check decides on a takedown';
 
 COMMENT ON COLUMN fetches.needs_consent IS 'it has ended as partial at its ceiling';
+
+COMMENT ON COLUMN fetches.broke_off IS 'its list ended far below its total; the check is partial until that has lasted';
 
 CREATE VIEW complete_checks AS
  SELECT id,

@@ -15,7 +15,7 @@ RARE_SHARE = 1 / 3
 DAILY_SHARE = 0.9
 """An ad that was shown on a smaller share is expected to skip a day or two."""
 WHOLE_SHARE = 0.75
-"""A first check with a smaller share of the archive's own total has ended early."""
+"""A check with a smaller share of the archive's own total has ended early."""
 SETTLED = 14
 """A fall is provisional until it has lasted this long, because new ads can be listed late."""
 SHORTEST_STOP = SETTLED - RUNNING

@@ -90,9 +90,11 @@ DELETE FROM jobs WHERE state = 'dead' AND id IN (
 """)
 
 # A domain that people follow keeps one older complete fetch, to tell what was new in the next.
+# The checks that broke off since the last complete one tell how long the list has been short.
 _OLD_FETCHES = text(f"""
 SELECT fetches.id, fetches.domain, fetches.finished_at,
-    fetches.id IS DISTINCT FROM domains.complete_fetch_id AND EXISTS (
+    NOT (fetches.broke_off AND fetches.id > coalesce(domains.complete_fetch_id, 0))
+    AND fetches.id IS DISTINCT FROM domains.complete_fetch_id AND EXISTS (
         SELECT FROM fetches AS later
         WHERE later.domain = fetches.domain AND later.id > fetches.id AND (
             fetches.state <> 'done' OR NOT {is_kept("fetches.domain")} OR EXISTS (

@@ -80,7 +80,16 @@ def ended_bar(page: DomainPage, latest: Fetch | None, window: timedelta) -> Bar:
     if not latest.found:
         since = Markup(_("The check of {} failed.")).format(failed_at)  # noqa: S704 - our catalogue
     detail = joined(since, reference, bar.detail)
+    if latest.broke_off:
+        kept = _("Running ads are counted as of the last complete check.")
+        detail = joined(since, _describe_break(latest), kept)
     return replace(bar, state=State.FAILED, detail=detail, needs_care=True)
+
+
+def _describe_break(check: Fetch) -> str:
+    """Return how many ads a list had when it broke off, and how many it should have had."""
+    words = _("The archive’s list broke off after {} of {} ads.")
+    return words.format(number(check.found), describe_total(check.total, check))
 
 
 def _never_complete(page: DomainPage, latest: Fetch) -> Bar:
@@ -94,6 +103,7 @@ def _never_complete(page: DomainPage, latest: Fetch) -> Bar:
             rest = _("Then the check was stopped. The most recently shown ads come first.")
             return Bar(State.STOPPED, f"{kept}.", joined(rest), needs_care=True)
         rest = _("Then the check failed. The most recently shown ads come first.")
+        rest = _describe_break(latest) if latest.broke_off else rest
         return Bar(State.PARTIAL, f"{kept}.", joined(rest, reference), needs_care=True)
     if latest.state is FetchState.CANCELLED:
         before = _("The check was stopped before anything was found.")
@@ -129,7 +139,10 @@ def _by_age(page: DomainPage, complete: Fetch, window: timedelta) -> Bar:
     if complete.shrunk or complete.lost:
         return Bar(State.SHRUNK, headline, joined(_missing(complete)), needs_care=True)
     held = ""
-    if page.total and page.ads < page.total.lower * NEARLY:
+    if complete.broke_off:
+        believed = _("It has stayed that short, so only those ads are counted.")
+        held = f"{_describe_break(complete)} {believed}"
+    elif page.total and page.ads < page.total.lower * NEARLY:
         lists = _("Only {} stored; the archive lists {}.")
         held = lists.format(count_ads(page.ads), describe_total(page.total, complete))
     if page.freshness.is_stale(page.now, window):

@@ -128,6 +128,8 @@ class Fetch:
     """Ads that are gone from the archive, if it confirmed that next to none are left."""
     needs_consent: bool = False
     """Whether it has ended as partial at its ceiling. The latest such fetch can be continued."""
+    broke_off: bool = False
+    """Whether its list ended far below the total. It is partial until that has lasted."""
 
     def is_requested_by(self, user_id: int | None) -> bool:
         """Return whether a person has requested it. A scheduled one is only charged to them."""

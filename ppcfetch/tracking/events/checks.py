@@ -2,7 +2,7 @@
 
 Only an earlier takedown makes this read the table of ads. Saving a page notes its recently started
 ads in `pending_ads`, and `domain_advertisers.state` says what each advertiser was at the last
-complete check. So what an incomplete check has found belongs to the next complete one.
+complete check. So what a failed check has found belongs to the next complete one.
 
 An ad is new in the check that first finds it, unless it began before `days.first_new_day`: then a
 more thorough check has found an old ad. Such an ad is still a warning if it runs and its advertiser
@@ -217,8 +217,9 @@ class CompleteCheck:
 def write_events(raw: Raw, check: CompleteCheck, *, is_partial: bool = False) -> None:
     """Store what a check has found, and queue what takes longer. Its domain must be locked.
 
-    A check that `is_partial` has read the newest ads of a domain that has never been read whole. It
-    proves which advertisers and ads have come, and nothing about those that it has not found.
+    A check that `is_partial` has read only the newest ads: its list broke off, or the domain has
+    never been read whole. It proves which advertisers and ads have come, and nothing about those
+    that it has not found.
     """
     values: dict[str, Any] = {"domain": check.domain, "fetch": check.fetch_id}
     before = ask(raw, _BEFORE, values).fetchall()[0]
@@ -238,7 +239,8 @@ def write_events(raw: Raw, check: CompleteCheck, *, is_partial: bool = False) ->
         "past_from": (before.tracked_from or today) - PAST,
     }
     if is_partial:
-        _write_for_advertisers(raw, values, ask(raw, _NEWCOMERS, values).fetchall())
+        changed = ask(raw, _CHANGED_ADVERTISERS if before.tracked_from else _NEWCOMERS, values)
+        _write_for_advertisers(raw, values, [row for row in changed.fetchall() if row.is_active])
         ask(raw, _NEW_ADS, values)
         return
     _write_for_domain(raw, check, before, values)

@@ -57,7 +57,7 @@ WHERE user_id = :user AND domain = :domain AND kind = 'stopped'
 
 _LATEST_CHECKS = text("""
 SELECT asked.domain, latest.state, latest.needs_consent, jobs.wait_reason,
-    coalesce(latest.error, jobs.error) AS error
+    coalesce(latest.error, jobs.error) AS error, latest.broke_off
 FROM unnest(CAST(:domains AS text[])) AS asked (domain)
 LEFT JOIN LATERAL (
     SELECT * FROM fetches WHERE domain = asked.domain ORDER BY id DESC LIMIT 1
@@ -275,7 +275,8 @@ def _why_check_stands(check: Row[Any]) -> _Reason | None:
         return _Reason(f"{_('Its check waits.')} {limit}", needs_fix=False, is_limit=True)
     if check.state not in {FetchState.DONE, FetchState.CANCELLED} and check.error:
         error = plain(public_error(check.error), 200).rstrip(".")
-        return _Reason(_("The last attempt failed: {}.").format(error))
+        words = _("The last attempt failed: {}.").format(error)
+        return _Reason(words, needs_fix=not check.broke_off)
     return None
 
 

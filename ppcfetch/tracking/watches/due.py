@@ -2,7 +2,8 @@
 
 A domain is due one rhythm after its last complete check, plus up to a quarter of the rhythm, so
 that domains which were checked together drift apart. No other outcome moves that time, with two
-exceptions. A scheduled check that began after it and has failed is repeated with a backoff.
+exceptions. A scheduled check that began after it and has failed is repeated with a backoff; if
+the list broke off, only the first repeat comes sooner than the rhythm, since each costs its pages.
 And a person's own Stop holds back their own next check. A time in the future says nothing, since
 the clock has been set back: a domain with such a check is due at once.
 
@@ -56,6 +57,8 @@ CROSS JOIN LATERAL (
             rhythm.every, interval '1 day', interval '{FIRST_RETRY.seconds} seconds'
                 * 2 ^ least(count(*) FILTER (WHERE reason = 'schedule') - 1, 10)
         ),
+        CASE WHEN bool_or(broke_off) AND count(*) FILTER (WHERE reason = 'schedule') > 1
+            THEN max(finished_at) FILTER (WHERE reason = 'schedule') + rhythm.every END,
         max(finished_at) FILTER (WHERE reason <> 'schedule') + least(rhythm.every, interval '1 day')
     ) AS again_at
     FROM fetches

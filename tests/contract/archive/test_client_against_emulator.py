@@ -73,7 +73,7 @@ UNNOTICED = {
     "ignored_page_size", "ignored_region", "opaque_cursor", "wrong_total", "missing_dates",
     "missing_names", "repeat_cursor", "utc_days", "damaged_overlay", "moved_bundles", "stray_row",
     "stray_last_row", "floor_dates", "late_ads", "political", "ignored_platform",
-    "empty_for_nothing",
+    "empty_for_nothing", "list_without_cursor", "list_without_results",
 }  # fmt: skip
 """Faults that a single page does not show."""
 ATTACKED = {

@@ -4,6 +4,7 @@ Every transaction locks jobs first, by id, then domains by name, then fetches by
 """
 
 from collections.abc import Collection, Sequence
+from datetime import datetime
 from typing import Any
 
 from sqlalchemy import Connection, text
@@ -11,6 +12,8 @@ from sqlalchemy import Connection, text
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.fetching.refresh.fetch import WALK, FetchState, Shrinkage, outcome_of
 from ppcfetch.fetching.refresh.postgres.early_counts import store_early_count
+from ppcfetch.fetching.refresh.list_end import ListEnd
+from ppcfetch.fetching.refresh.postgres.list_end import read_list_end
 from ppcfetch.fetching.refresh.postgres.missing_ads import judge_check, running_from
 from ppcfetch.infrastructure.database.driver import Raw, ask, driver
 from ppcfetch.queue.job import ACTIVE, JobState
@@ -27,7 +30,7 @@ WITH locked AS MATERIALIZED (
     ORDER BY domain
     FOR NO KEY UPDATE
 )
-SELECT fetches.id, fetches.state, fetches.kind, fetches.pages, fetches.found,
+SELECT fetches.id, fetches.state, fetches.kind, fetches.pages, fetches.found, fetches.total_lower,
     fetches.new, fetches.until, fetches.domain, locked.checked_at, locked.ads, locked.walked_in,
     locked.doubted_from, (
         SELECT shrunk OR is_doubted FROM fetches previous
@@ -57,6 +60,7 @@ WITH over AS (
         shrunk = ended.shrunk,
         is_doubted = ended.is_doubted,
         lost = ended.lost,
+        broke_off = ended.broke_off,
         needs_consent = ended.at_ceiling,
         unseen = CASE WHEN %(saw_all)s AND ended.state = 'done' AND NOT ended.shrunk
             THEN greatest(domains.ads - fetches.found, 0) END
@@ -64,8 +68,8 @@ WITH over AS (
             CAST(%(ids)s AS bigint[]), CAST(%(states)s AS text[]), CAST(%(errors)s AS text[]),
             CAST(%(shrunk)s AS boolean[]), CAST(%(doubted)s AS boolean[]),
             CAST(%(lost)s AS bigint[]), CAST(%(at_ceiling)s AS boolean[]),
-            CAST(%(doubted_from)s AS timestamptz[])
-        ) AS ended (id, state, error, shrunk, is_doubted, lost, at_ceiling, doubted_from),
+            CAST(%(doubted_from)s AS timestamptz[]), CAST(%(broke_off)s AS boolean[])
+        ) AS ended (id, state, error, shrunk, is_doubted, lost, at_ceiling, doubted_from, broke_off),
         domains
     WHERE fetches.id = ended.id AND domains.domain = fetches.domain
     RETURNING fetches.id, fetches.domain, fetches.state, fetches.finished_at,
@@ -158,15 +162,12 @@ KINDS: Kinds = {WALK: FetchJobs()}
 
 
 def _end(raw: Raw, over: Sequence[Any], *, saw_all: bool) -> None:
-    states = [_state_of(row) for row in over]
-    sizes = [
-        judge_check(raw, row) if state is FetchState.DONE else Shrinkage()
-        for row, state in zip(over, states, strict=True)
-    ]
+    states, list_ends, sizes = zip(*(_judge(raw, row) for row in over), strict=True)
     ended = {
         "ids": [row.id for row in over],
         "states": [state.value for state in states],
-        "errors": [_error_of(row) for row in over],
+        "errors": list(map(_error_of, over, list_ends)),
+        "broke_off": [list_end is not ListEnd.ORDINARY for list_end in list_ends],
         "shrunk": [size.shrunk for size in sizes],
         "doubted": [size.is_doubted for size in sizes],
         "lost": [size.lost for size in sizes],
@@ -178,7 +179,7 @@ def _end(raw: Raw, over: Sequence[Any], *, saw_all: bool) -> None:
         "saw_all": saw_all,
     }
     finished_at = dict(ask(raw, _END_FETCHES, ended).fetchall())
-    for row, state, size in zip(over, states, sizes, strict=True):
+    for row, state, list_end, size in zip(over, states, list_ends, sizes, strict=True):
         if state is not FetchState.DONE and row.checked_at is None and row.found:
             store_early_count(raw, row.id)
         if state is FetchState.DONE and not size.shrunk:
@@ -191,11 +192,26 @@ def _end(raw: Raw, over: Sequence[Any], *, saw_all: bool) -> None:
                 lost=size.lost,
             )
             write_events(raw, check)
-        elif row.at_ceiling and row.partly_read_at and not row.is_read_all:
-            check = CompleteCheck(
-                row.domain, row.id, finished_at[row.id], row.partly_read_at, row.found
-            )
+        elif read_before := _partial_news_since(row, list_end):
+            check = CompleteCheck(row.domain, row.id, finished_at[row.id], read_before, row.found)
             write_events(raw, check, is_partial=True)
+
+
+def _judge(raw: Raw, row: Any) -> tuple[FetchState, ListEnd, Shrinkage]:
+    if (state := _state_of(row)) is not FetchState.DONE:
+        return state, ListEnd.ORDINARY, Shrinkage()
+    list_end = read_list_end(raw, row)
+    if list_end is ListEnd.BROKEN_OFF:
+        return FetchState.PARTIAL, list_end, Shrinkage()
+    return state, list_end, judge_check(raw, row) if list_end is ListEnd.ORDINARY else Shrinkage()
+
+
+def _partial_news_since(row: Any, list_end: ListEnd) -> datetime | None:
+    """Return since when an incomplete check tells what has come; None if it tells nothing."""
+    since: datetime | None = None
+    if not row.is_read_all and (row.at_ceiling or list_end is ListEnd.BROKEN_OFF):
+        since = row.partly_read_at
+    return row.checked_at or since if list_end is ListEnd.BROKEN_OFF else since
 
 
 def _state_of(row: Any) -> FetchState:
@@ -204,7 +220,10 @@ def _state_of(row: Any) -> FetchState:
     return outcome_of(JobState(row.job_state), row.pages, at_ceiling=row.at_ceiling)
 
 
-def _error_of(row: Any) -> str | None:
+def _error_of(row: Any, list_end: ListEnd) -> str | None:
+    if list_end is ListEnd.BROKEN_OFF:
+        listed = f"{row.found:,} of at least {row.total_lower:,} ads"
+        return f"the archive’s list broke off after {listed}"
     if row.job_state is None:
         return "its job is gone"
     return row.error if row.job_state == JobState.DEAD or row.at_ceiling else None

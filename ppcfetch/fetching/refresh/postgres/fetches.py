@@ -39,7 +39,7 @@ from ppcfetch.words import _, moment, plural
 FETCH_COLUMNS = """
 id, job_id, domain, state, reason, asked_by, asked_at, finished_at, total_lower, total_upper, pages,
 found, new, changed, unseen, warnings, error, kind, until, in_order, shrunk, lost,
-needs_consent,
+needs_consent, broke_off,
 coalesce(started_at, (SELECT taken_at FROM jobs WHERE jobs.id = fetches.job_id)) AS started_at
 """
 """What `fetch_of` reads, for a statement that calls the table by its own name.
@@ -74,6 +74,7 @@ def fetch_of(row: Row[Any]) -> Fetch:
         shrunk=row.shrunk,
         lost=row.lost,
         needs_consent=row.needs_consent,
+        broke_off=row.broke_off,
     )
 
 

@@ -71,3 +71,15 @@ def test_an_ad_is_new_for_30_days_and_those_that_have_stopped_make_one_row(playe
     assert "13 new ads" in page_text(player.person.get(f"{PAGE}/fetches/2"))
     assert re.findall("advertises: “(.*?)”", mail) == ["Beds From £300"]
     assert "launched 12 text ads on 10 June" in mail
+
+
+@pytest.mark.proof
+def test_a_list_that_breaks_off_still_warns_of_somebody_else(player):
+    listing = DomainListing(domain=SHOP, ads=(ad(7, 100, STRANGER),), withheld=2)
+
+    [mail] = player.play_day(MONDAY, [listing], client=SHOP)
+
+    assert "broke off after 1 of 3 ads" in page_text(player.person.get(PAGE))
+    for told in (" ".join(mail_text(mail).split()), page_text(player.person.get("/"))):
+        assert re.search(rf"{STRANGER},? has 1 new ad", told)
+        assert "left the archive" not in told

@@ -1,0 +1,39 @@
+"""Read the earlier checks by which the end of a list is judged."""
+
+from typing import Any
+
+from ppcfetch.fetching.refresh.fetch import FetchKind
+from ppcfetch.fetching.refresh.list_end import ListEnd, is_below_total, judge_list_end
+from ppcfetch.infrastructure.database.driver import Raw, ask
+
+# The domain may have grown since its last full walk. Without such a walk, all stored ads count.
+_EARLIER_CHECKS = b"""
+SELECT greatest(coalesce(walked_ads + later.new, ads - %(new)s), later.found) AS had, (
+    SELECT coalesce(clock_timestamp() - min(finished_at), interval '0') FROM fetches
+    WHERE domain = domains.domain AND id > coalesce(complete_fetch_id, 0) AND broke_off
+) AS broken_for,
+    (SELECT broke_off FROM fetches WHERE id = complete_fetch_id) IS true AS stayed_short
+FROM domains, LATERAL (
+    SELECT CAST(coalesce(sum(new), 0) AS bigint) AS new, max(found) AS found FROM fetches
+    WHERE domain = domains.domain AND id > walked_in AND id < %(fetch)s
+) later
+WHERE domain = %(domain)s
+"""
+
+
+def read_list_end(raw: Raw, check: Any) -> ListEnd:
+    """Judge the list of a check whose job is done. `check` is its row; its domain must be locked.
+
+    A short check that meets the end of the list has become a full one by now.
+    """
+    if check.kind != FetchKind.FULL or not is_below_total(check.found, check.total_lower):
+        return ListEnd.ORDINARY
+    values = {"domain": check.domain, "fetch": check.id, "new": check.new}
+    earlier = ask(raw, _EARLIER_CHECKS, values).fetchall()[0]
+    return judge_list_end(
+        check.found,
+        check.total_lower,
+        had=earlier.had,
+        broken_for=earlier.broken_for,
+        stayed_short=earlier.stayed_short,
+    )
