@@ -7,6 +7,7 @@ Only text for visitors is translatable. Diagnostics are written where they arise
 one leads to its rule.
 """
 
+import re
 import unicodedata
 from datetime import UTC, date, datetime, timedelta
 from functools import lru_cache
@@ -41,6 +42,7 @@ _HIDDEN = (
 
 _STRIP = dict.fromkeys(code for first, last in _HIDDEN for code in range(first, last + 1))
 MAX_NAME_LENGTH = 200
+_NUMBER = re.compile(r"[$£€¥₩₹]?\d+(?:[.,'’]\d+|\s\d{3}(?!\d))*(?:\s?%|[kKM万만])?")
 
 
 def _load(catalogue: Path) -> Translations:
@@ -98,12 +100,13 @@ def day_in_words(when: date, today: date) -> str:
 
 
 def days_in_words(first: date, last: date, today: date) -> str:
-    """Return when something happened: on 4 November, or between 4 and 6 November."""
+    """Return when something happened: on 4 May, on 4 and 5 May, or between 4 and 6 May."""
     if first == last:
         return _("on {}").format(day_in_words(first, today))
     is_one_month = first.replace(day=1) == last.replace(day=1)
     start = str(first.day) if is_one_month else day_in_words(first, last)
-    return _("between {} and {}").format(start, day_in_words(last, today))
+    words = _("on {} and {}") if (last - first).days == 1 else _("between {} and {}")
+    return words.format(start, day_in_words(last, today))
 
 
 def shown_day(when: datetime | None) -> str:
@@ -127,7 +130,18 @@ def plain(text: str | None, longest: int = MAX_NAME_LENGTH) -> str:
     """Return external text without control characters and direction marks, cut if it is long."""
     text = unicodedata.normalize("NFC", text or "")
     cleaned = (text if text.isprintable() else text.translate(_STRIP)).strip()
-    return cleaned if len(cleaned) <= longest else cleaned[: longest - 1] + "…"
+    return shorten(cleaned, longest)
+
+
+def shorten(text: str, longest: int) -> str:
+    """Return text of at most this length, with an ellipsis if cut. A number is whole or absent."""
+    if len(text) <= longest:
+        return text
+    end = longest - 1
+    reaching = next((found for found in _NUMBER.finditer(text) if found.end() > end), None)
+    if reaching and reaching.start() < end:
+        return text[: reaching.start()].rstrip() + "…"
+    return text[:end] + "…"
 
 
 def isolate(text: str) -> str:

@@ -141,7 +141,11 @@ def describe(backlog: Backlog) -> str:
             "{} ad is a picture whose words nothing is reading at the moment.",
             "{} ads are pictures whose words nothing is reading at the moment.",
         )
-    left = plural(backlog.ads, "{} ad is still to be read.", "{} ads are still to be read.")
+    left = plural(
+        backlog.ads,
+        "The words and pictures of {} ad are still to be read.",
+        "The words and pictures of {} ads are still to be read.",
+    )
     if backlog.is_paused:
         then = _("Reading is paused.")
     elif backlog.outage:

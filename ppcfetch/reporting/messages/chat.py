@@ -11,7 +11,7 @@ from itertools import groupby
 from typing import Any
 from urllib.parse import urlsplit
 
-from ppcfetch.words import plain, plural
+from ppcfetch.words import plain, plural, shorten
 
 TEAMS = (
     ".logic.azure.com",
@@ -176,7 +176,7 @@ def _without_last(message: ChatMessage) -> ChatMessage:
 def _line(text: str, longest: int = MAX_LINE_LENGTH) -> str:
     """Return one line without control characters, except those that isolate a name."""
     visible = _CONTROLS.sub(lambda found: plain(found[0]), " ".join(text.split()))
-    return (visible if len(visible) <= longest else f"{visible[: longest - 1]}…") or "…"
+    return shorten(visible, longest) or "…"
 
 
 def _slack(message: ChatMessage) -> tuple[_Json, bool]:

@@ -9,7 +9,7 @@ from urllib.parse import parse_qs, urlsplit
 from tests.contract.activity.recount import DAY, direction, is_big, period_before, whole, written
 
 _DAY = r"\d+ [A-Z][a-z]+(?: \d{4})?"
-_WHEN = rf"(?:on {_DAY}|between (?:{_DAY}|\d+) and {_DAY})"
+_WHEN = rf"(?:(?:on|between) (?:{_DAY}|\d+) and {_DAY}|on {_DAY})"
 _FACT_LINE = re.compile(
     r"(?P<at_least>[Aa]t least )?"
     r"(?:(?P<count>\d+|under 1|No) running ads?|No count)(?P<average> on average)?"

@@ -84,7 +84,7 @@ def test_status_and_about_say_what_is_left_and_whether_pictures_are_read(site, c
     assert "nothing is reading their words" in visitor.get("/about/data").text
     with announced(content.postgres.engine, "RapidOCR"):
         wait_until(content.backlog, describe="the transcriber has reported")
-        assert "1 ad is still to be read." in visitor.get("/status").text
+        assert "pictures of 1 ad are still to be read." in visitor.get("/status").text
         assert "RapidOCR, is reading their words" in visitor.get("/about/data").text
 
 

@@ -193,7 +193,8 @@ def test_the_backlog_counts_one_several_or_all_domains_and_shrinks_step_by_step(
     content.walked(*ads(200, 5), domain="b.example")
 
     assert describe(content.backlog()) == (
-        "30 ads are still to be read. That takes about 5 minutes, longer if others add work."
+        "The words and pictures of 30 ads are still to be read."
+        " That takes about 5 minutes, longer if others add work."
     )
     small = content.backlog("a.example", "b.example")
     assert (small.ads, small.time) == (10, timedelta(seconds=150))

@@ -133,6 +133,6 @@ def test_texts_and_pictures_are_read_first_for_people_who_look_at_them(site: Sit
 
     assert [request in page for page in (*before, after)] == [True, False, False]
     assert answer.status_code == 200
-    assert "1 ad is still to be read." in after
+    assert "pictures of 1 ad are still to be read." in after
     [job] = site.run("SELECT kind, pool FROM jobs")
     assert (job.kind, job.pool) == ("previews", "interactive")
