@@ -181,13 +181,12 @@ def _restart_if_expired(job: Job, before: Checkpoint, error: Permanent | Retryab
     that have been read. So after two failures the next run asks for the top of the list, and the
     cursor is given up if it still fails once the top has answered. The job's `wait_reason` holds
     these steps, because a run may get only one request, and an open breaker counts no attempts.
+    An answer that makes no sense is billed, so it is not asked for again.
     """
-    if job.wait_reason is WaitReason.TOP_ANSWERS:
-        return before.restart()
     if job.wait_reason is WaitReason.CURSOR_FAILS:  # The top has failed too.
         raise error
-    if isinstance(error, Permanent):
-        raise ArchiveUnavailable(str(error), reason=WaitReason.CURSOR_FAILS) from error
+    if isinstance(error, Permanent) or job.wait_reason is WaitReason.TOP_ANSWERS:
+        return before.restart()
     if job.error:
         error.reason = WaitReason.CURSOR_FAILS
     raise error

@@ -24,7 +24,7 @@ from ppcfetch.fetching.refresh.list_end import ListEnd, judge_list_end
         pytest.param(200, 900, 0, 0, ListEnd.ORDINARY, id="a first check"),
     ],
 )
-def test_a_list_breaks_off_far_below_its_total_and_its_past(found, total, had, days, expected):
+def test_a_list_breaks_off_far_below_its_total_and_its_past(found, total, had, *, days, expected):
     broken_for = timedelta(days=days)
     judged = judge_list_end(found, total, had=had, broken_for=broken_for, stayed_short=False)
     assert judged is expected

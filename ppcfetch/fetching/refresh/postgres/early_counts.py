@@ -16,7 +16,7 @@ from ppcfetch.infrastructure.database.driver import Raw, ask
 _FOUND_BY_CHECK = b"""
 SELECT fetches.domain, fetches.pages, day, running.stored, running.found,
     early_count, early_count_day, is_early_count_exact,
-    CASE WHEN NOT in_order THEN NULL
+    CASE WHEN NOT in_order OR broke_off THEN NULL
         WHEN NOT checkpoint ? 'lap' THEN CAST(checkpoint ->> 'oldest' AS timestamptz)
         ELSE coalesce(fetches.until, 'epoch')
     END AS reached,

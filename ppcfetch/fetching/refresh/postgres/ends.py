@@ -11,8 +11,8 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.fetching.refresh.fetch import WALK, FetchState, Shrinkage, outcome_of
-from ppcfetch.fetching.refresh.postgres.early_counts import store_early_count
 from ppcfetch.fetching.refresh.list_end import ListEnd
+from ppcfetch.fetching.refresh.postgres.early_counts import store_early_count
 from ppcfetch.fetching.refresh.postgres.list_end import read_list_end
 from ppcfetch.fetching.refresh.postgres.missing_ads import judge_check, running_from
 from ppcfetch.infrastructure.database.driver import Raw, ask, driver
@@ -69,7 +69,8 @@ WITH over AS (
             CAST(%(shrunk)s AS boolean[]), CAST(%(doubted)s AS boolean[]),
             CAST(%(lost)s AS bigint[]), CAST(%(at_ceiling)s AS boolean[]),
             CAST(%(doubted_from)s AS timestamptz[]), CAST(%(broke_off)s AS boolean[])
-        ) AS ended (id, state, error, shrunk, is_doubted, lost, at_ceiling, doubted_from, broke_off),
+        ) AS ended (id, state, error, shrunk, is_doubted, lost, at_ceiling, doubted_from,
+            broke_off),
         domains
     WHERE fetches.id = ended.id AND domains.domain = fetches.domain
     RETURNING fetches.id, fetches.domain, fetches.state, fetches.finished_at,

@@ -131,6 +131,21 @@ def test_ads_that_came_since_the_last_full_check_are_expected_too(start):
     assert site.checks(SHOP)[1:3] == [("refresh", "done"), ("full", "partial")]
 
 
+def test_a_broken_list_neither_completes_nor_counts_a_partly_read_domain(start):
+    site = start("emulator", {"ask_above_pages": 4})
+    site.shops[SHOP] = [Account(450, 450)]
+    site.look_up(SHOP)
+    site.ada.post(f"/domains/{SHOP}/watch")
+    site.postgres.run("UPDATE fetches SET needs_consent = false")  # as if it had failed
+    break_off(site)
+
+    live(site)
+
+    assert "broke off after 200 of 400–500 ads" in shown(site)
+    stored = "SELECT checked_at, is_early_count_exact, early_count > 200 FROM domains"
+    assert site.postgres.run(stored) == [(None, False, True)]
+
+
 def test_only_the_first_repeat_comes_before_the_interval(start):
     site = watched(start, Account(450, 350))
     break_off(site)
