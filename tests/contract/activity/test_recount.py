@@ -306,7 +306,7 @@ def test_every_figure_equals_a_recount(empty_database_url, redis_url, receiver, 
                 reader.read_acts("mail", mail["Subject"])
                 body = " ".join(mail_text(mail).split("\n", 1)[1].split())
                 reader.read_acts("mail", body)
-                stops_told["mail"] += re.findall(r"(\w+) appears to have|has shown no ad", body)
+                stops_told["mail"] += re.findall(r"(\w+) appears to have|last seen with", body)
 
     [stopped] = [shop for shop in shops if shop.stop is not None]
     [(domain, told_on)] = stops_told["webhook"]

@@ -45,7 +45,7 @@ def said(*every: DomainNews) -> Notice:
             "An own account, Shop Ltd, has run 2 ads for shop.example since Wednesday",
         ),
         (news(new=3), "3 new ads for shop.example."),
-        (news(gone=[payer("Eve")]), "The account Eve has shown no ad for shop.example"),
+        (news(gone=[payer("Eve")]), "The account Eve was last seen with an ad for shop.example"),
         (news(failing_since=NOW), "shop.example cannot be checked."),
         (news(), "We checked the company you follow."),
     ],

@@ -33,7 +33,7 @@ IN_A_ROW = {
     Kind.TAKEN_DOWN: "had ads removed",
     Kind.ADS_BACK: "are back",
     Kind.ADS_MOVED: "in another account",
-    Kind.ADVERTISER_QUIET: "has shown no ad",
+    Kind.ADVERTISER_QUIET: "was last seen with an ad",
 }
 TOLD = [kind for kind in NEWS if kind in REPORTED or isinstance(kind, MoveKind)]
 

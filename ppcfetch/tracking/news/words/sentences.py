@@ -78,11 +78,12 @@ def _new_ads(event: Event, today: date | None) -> str:
 
 
 def _quiet(event: Event, today: date | None) -> str:
+    """Tell only what a check saw: ads may have run on, and left the archive before the next."""
     who = _ACCOUNTS[event.verdict] if event.verdict else _("The account {what}")
     where = "" if event.domain.advertiser_id else _(" for {domain}")
-    since = _(" since {}").format(name_day(event.away_since or event.day, today))
+    when = _(" on {}").format(name_day(event.away_since or event.day, today))
     others = _("; other accounts still run ads") if event.running_ads else ""
-    return who + _(" has shown no ad") + where + since + others
+    return who + _(" was last seen with an ad") + where + when + others
 
 
 def _takedown(event: Event, today: date | None) -> str:

@@ -135,7 +135,7 @@ def test_until_then_a_stranger_among_the_newest_ads_is_told_and_nothing_false(si
     site.agree()
     told += live(site, 2)
     assert site.states() == {SHOP: "done"}
-    assert not re.search("dearer|postponed|ads removed|shown no ad|Not checked", told)
+    assert not re.search("dearer|postponed|ads removed|last seen with|Not checked", told)
     assert (
         len(site.postgres.run("SELECT FROM events WHERE kind = 'advertiser_active' AND is_news"))
         == 1

@@ -48,7 +48,10 @@ def text_of(notice):
             "An own account, Shop Ltd, has run 2 ads for shop.example since Wednesday",
         ),
         (event(Kind.NEW_ADS), "2 new ads for shop.example."),
-        (event(Kind.ADVERTISER_QUIET, "Eve"), "The account Eve has shown no ad for shop.example"),
+        (
+            event(Kind.ADVERTISER_QUIET, "Eve"),
+            "The account Eve was last seen with an ad for shop.example",
+        ),
     ],
 )
 def test_the_first_sentence_says_what_matters(found, beginning):

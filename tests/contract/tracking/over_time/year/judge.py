@@ -252,7 +252,7 @@ def _told(sentences):
     names = "|".join(ADVERTISERS.values())
     patterns = (
         rf"^(?:{_ARRIVAL}).*?\b({names})",
-        rf"^(?:Gone quiet|(?=.* has shown no ad)).*?\b({names})",
+        rf"^(?:Gone quiet|(?=.* was last seen with an ad)).*?\b({names})",
         r"are back",
         rf" (?:{_NEW_WORDING}) “.*? offer number (\d+)",
         r"(?:Takedown|had ads removed):\D*(\d+) ad",
