@@ -30,7 +30,8 @@ BENCH := $(BIN)/python -m pytest -m bench -p no:randomly -s --timeout 1800 --dur
 GUARDS := queue pages routes browsing offers
 COMMA := ,
 BENCH_FILES = $(patsubst %,tests/bench/test_%.py,$(subst $(COMMA), ,$(or $(ONLY),$(GUARDS))))
-COMPILE := $(BIN)/uv --quiet --no-config --system-certs pip compile --universal \
+UV := $(BIN)/uv --quiet --no-config --system-certs
+COMPILE := $(UV) pip compile --universal \
 	--python-version 3.11 --fork-strategy fewest --no-strip-extras --no-annotate --generate-hashes \
 	--custom-compile-command "make lock"
 # Optional parts are never compiled, and never fail the install.
@@ -41,7 +42,7 @@ TESSERACT := $(OPTIONAL) -r requirements/read.lock 2>.venv/tesseract.log \
 .DEFAULT_GOAL := help
 CATALOGUE := ppcfetch/locale/en/LC_MESSAGES/messages.po
 
-.PHONY: help run setup test check package proof suite trial servers ha bench markets simulate replay soak soak-simulation soak-steady mutants schema words screenshots lock clean
+.PHONY: help run setup test newest check package proof suite trial servers ha bench markets simulate replay soak soak-simulation soak-steady mutants schema words screenshots lock clean
 
 help: ## list these commands
 	@sed -n 's/^\([a-z]*\):.*## /  make \1	/p' Makefile
@@ -54,6 +55,13 @@ setup: .venv/runtime.stamp ## change from the demo to real ads, your own account
 
 test: .venv/dev.stamp ## run the tests, or those of a folder (T=tests/unit/queue), or a file with its proofs; also at another time (WHEN=2028-01-01T12:00)
 	@$(PYTEST) $(T) $(if $(T_HAS_FILE),-m "not bench",$(PARALLEL) --ignore tests/bench -m "quick or not proof")
+
+# Not part of CI, so that somebody else's release cannot stop ours.
+newest: .venv/dev.stamp $(NEWEST_PYTHON) ## run make test on the newest Python and the newest libraries that pyproject.toml allows (T= as there)
+	@$(UV) venv --clear --seed .venv/newest \
+		--python $(if $(NEWEST_PYTHON),$(NEWEST_PYTHON:.stamp=/bin),$(BIN))/python
+	@$(UV) pip install --python .venv/newest --upgrade --editable '.[local]' --group install --group dev
+	@$(MAKE) test BIN=.venv/newest/bin
 
 proof: $(PROOF_NEEDS) ## run the long tests: crashes, chaos, deployments, sabotage, Debian's Redis
 	@$(PYTEST) $(PARALLEL) -m "proof or hypothesis" --hypothesis-profile thorough
@@ -134,8 +142,8 @@ screenshots: .venv/dev.stamp ## follow the walk-throughs and take the pictures o
 	@$(BIN)/python -m tests.support.screenshots
 
 # Locks have hashes but no registry URLs, so any mirror works and none can swap a file. They cover
-# all platforms from Python 3.11.0, which holds some libraries back. Each OCR engine has its own,
-# because their wheels come late for a new Python.
+# all platforms from Python 3.11.0, which holds back those that pyproject.toml names. Each OCR engine
+# has its own, because their wheels come late for a new Python.
 lock: .venv/dev.stamp ## pin all requirements again, with hashes (UPGRADE=--upgrade for newer ones)
 	@$(COMPILE) $(UPGRADE) pyproject.toml --group install --extra read --output-file requirements.lock
 	@$(COMPILE) $(UPGRADE) pyproject.toml --group install --extra embedded \

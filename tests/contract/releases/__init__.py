@@ -1,5 +1,8 @@
 """What earlier releases offered and stored still works.
 
+Before a release, run `make newest`: an installation from the wheel gets those libraries, and not
+the locked ones. Mend what fails, or cap the library in pyproject.toml with the reason beside it.
+
 To release, set the version, run `RELEASE=1 REQUIRE_ALL=1 .venv/bin/pytest tests/contract/releases`,
 which needs `cc`, and commit the three files that it writes. Python names are covered from
 0.2.0 on.
