@@ -2644,6 +2644,28 @@ COMMENT ON COLUMN turns.holder IS 'consumer name';
 
 COMMENT ON COLUMN turns.process IS 'tells apart processes of one consumer name';
 
+CREATE VIEW undecided_jobs AS
+ SELECT id,
+    kind,
+    pool,
+    subject,
+    error,
+    finished_at
+   FROM jobs
+  WHERE ((state = 'dead'::text) AND (discarded_at IS NULL) AND
+        CASE kind
+            WHEN 'walk'::text THEN (NOT (EXISTS ( SELECT
+               FROM (fetches failed
+                 JOIN fetches newer USING (domain))
+              WHERE ((failed.job_id = jobs.id) AND (newer.id <> failed.id) AND ((newer.state = 'active'::text) OR ((newer.id > failed.id) AND (newer.pages > 0)))))))
+            WHEN 'message'::text THEN (NOT (EXISTS ( SELECT
+               FROM subscriptions
+              WHERE ((subscriptions.id = ((jobs.task ->> 'subscription'::text))::bigint) AND (subscriptions.told_until >= ((jobs.checkpoint ->> 'until'::text))::timestamp with time zone)))))
+            ELSE true
+        END);
+
+COMMENT ON VIEW undecided_jobs IS 'dead jobs that are neither discarded nor superseded, so that an operator can retry them';
+
 CREATE TABLE users (
     id bigint NOT NULL,
     email text NOT NULL,
@@ -2766,6 +2788,17 @@ COMMENT ON COLUMN wording_queue.is_inherited IS 'an earlier release may have tol
 COMMENT ON COLUMN wording_queue.is_past IS 'no news: the words were read again, or before an upgrade';
 
 ALTER TABLE wording_queue ALTER COLUMN id ADD GENERATED ALWAYS AS IDENTITY;
+
+CREATE TABLE worker_runs (
+    process text NOT NULL,
+    pool text NOT NULL,
+    started_at timestamp with time zone DEFAULT clock_timestamp() NOT NULL,
+    died_at timestamp with time zone
+);
+
+COMMENT ON TABLE worker_runs IS 'worker processes that have started and have not stopped cleanly';
+
+COMMENT ON COLUMN worker_runs.died_at IS 'at the latest; set by the next worker that starts';
 
 CREATE TABLE workers (
     consumer text NOT NULL,
@@ -3079,6 +3112,9 @@ ALTER TABLE ONLY watches
 
 ALTER TABLE ONLY wording_queue
     ADD CONSTRAINT wording_queue_pkey PRIMARY KEY (id);
+
+ALTER TABLE ONLY worker_runs
+    ADD CONSTRAINT worker_runs_pkey PRIMARY KEY (process);
 
 ALTER TABLE ONLY workers
     ADD CONSTRAINT workers_pkey PRIMARY KEY (consumer);

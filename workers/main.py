@@ -59,4 +59,6 @@ def run_worker(
     ):
         worker = WorkerPool(ports, work, system, stopping)
         gc.freeze()  # Otherwise every full collection stops all jobs to look through the libraries.
-        return worker.run()
+        if code := worker.run():
+            ports.note_failure()
+        return code

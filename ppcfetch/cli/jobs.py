@@ -68,8 +68,16 @@ def jobs(
         after=after,
     )
     with open_commands(load_settings()) as services:
-        rows = [_row(job, whole=as_json) for job in services.jobs.newest(wanted, limit)]
+        found = services.jobs.newest(wanted, limit + 1)
+    rows = [_row(job, whole=as_json) for job in found[:limit]]
     print_wide_rows(rows, as_json=as_json, title="Jobs", empty="There are no such jobs.")
+    _say_if_cut(found, limit)
+
+
+def _say_if_cut(found: Sequence[JobView], limit: int) -> None:
+    if len(found) > limit:
+        rest = f"raise --limit, or continue with --after {found[limit - 1].id}"
+        click.echo(f"There are more jobs than the {limit:,} shown: {rest}.", err=True)
 
 
 def _row(job: JobView, *, whole: bool) -> dict[str, object]:
@@ -124,7 +132,7 @@ def dead() -> None:
 
 @dead.command("list")
 @pool_option
-@click.option("--all", "with_discarded", is_flag=True, help="Include discarded jobs.")
+@click.option("--all", "with_discarded", is_flag=True, help="Also discarded and superseded jobs.")
 @after_option
 @limit_option
 @click.option("--unreadable", is_flag=True, help="List messages without a valid job ID instead.")
@@ -138,15 +146,16 @@ def list_(
     unreadable: bool,
     as_json: bool,
 ) -> None:
-    """List dead jobs, newest first."""
+    """List the dead jobs that need a decision, newest first."""
     wanted = JobFilter(
         states=DEAD,
         pool=Pool(pool) if pool else None,
         after=after,
-        with_discarded=with_discarded,
+        only_undecided=not with_discarded,
     )
     with open_commands(load_settings()) as services:
-        dead_jobs = [] if unreadable else services.jobs.newest(wanted, limit)
+        found = [] if unreadable else services.jobs.newest(wanted, limit + 1)
+        dead_jobs = found[:limit]
         price = services.catalogue.read(describe_retry_price, [job.id for job in dead_jobs])
         if unreadable:
             rows = [
@@ -172,6 +181,7 @@ def list_(
     print_wide_rows(rows, as_json=as_json, title="Dead", empty="There are none.")
     if price and not as_json:
         click.echo(price)
+    _say_if_cut(found, limit)
 
 
 @dead.command()
@@ -240,7 +250,7 @@ def retry(
     if bool(jobs) == bool(all_ or error or since):
         raise click.UsageError("Name the jobs, or choose them by --all, --error or --since.")
     since = since and since.replace(tzinfo=UTC)
-    wanted = JobFilter(states=DEAD, with_discarded=False, error=error, since=since)
+    wanted = JobFilter(states=DEAD, only_undecided=True, error=error, since=since)
     with open_commands(load_settings()) as services:
         chosen = jobs or [job.id for job in reversed(services.jobs.newest(wanted))]
         if price := services.catalogue.read(describe_retry_price, chosen):

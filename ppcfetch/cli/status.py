@@ -25,6 +25,7 @@ from ppcfetch.infrastructure.embedded.running import program_of
 from ppcfetch.operations.certificate import SiteCertificate
 from ppcfetch.operations.console.dead_groups import read_dead_groups
 from ppcfetch.operations.console.workers import read_workers
+from ppcfetch.operations.crashes import describe_crash_loop
 from ppcfetch.operations.doctor import (
     finding_of_egresses,
     finding_of_models,
@@ -263,7 +264,9 @@ def _examine(services: CommandServices, settings: Settings) -> list[Finding]:
         turn = sweeper_turn(services.reading)
         findings.extend(findings_of_queue(pools, turn, patience=settings.limits.lease))
         workers = read_workers(services.reading, services.inspector).workers
-        findings.append(finding_of_recovery(workers, settings.limits.lease))
+        lease = settings.limits.lease
+        has_crash_loop = bool(services.catalogue.read(describe_crash_loop, lease))
+        findings.append(finding_of_recovery(workers, lease, has_crash_loop=has_crash_loop))
         findings.append(finding_of_egresses(services.inspector.egresses(settings.egresses)))
         findings.append(
             finding_of_proxies(

@@ -63,6 +63,7 @@ _CORRECTIONS = (
     "UPDATE pauses SET ends_at = ends_at - :ahead",
     "UPDATE alarms SET since = now() WHERE since > now()",
     "UPDATE workers SET expires_at = expires_at - :ahead WHERE expires_at > now() + :ahead / 2",
+    "UPDATE worker_runs SET started_at = started_at - :ahead, died_at = died_at - :ahead",
     "DELETE FROM facts WHERE name = 'permits'",
 )
 

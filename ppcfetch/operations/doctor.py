@@ -131,7 +131,9 @@ def _sweeper(turn: SweeperTurn | None, *, alive: bool) -> Finding:
     return good("sweeper", f"{turn.holder} sweeps")
 
 
-def finding_of_recovery(workers: Sequence[Worker], lease: timedelta) -> Finding:
+def finding_of_recovery(
+    workers: Sequence[Worker], lease: timedelta, *, has_crash_loop: bool = False
+) -> Finding:
     """Say for which of the running workers a crash is noticed at once, and for which it is not."""
     running = [worker for worker in workers if worker.state != "gone"]
     longest = max((worker.lease for worker in running if worker.lease), default=lease)
@@ -149,6 +151,9 @@ def finding_of_recovery(workers: Sequence[Worker], lease: timedelta) -> Finding:
     if cut_off := ", ".join(worker.name for worker in running if worker.is_cut_off):
         found = f"alive, but cut off from the database: {cut_off}; jobs there wait for {wait}"
         return warn("recovery", found, "check the proxy or network between worker and database")
+    if has_crash_loop:
+        advice = "look for crashes or a lack of memory in the workers' logs"
+        return warn("recovery", "; ".join(["workers keep dying", *parts]), advice)
     return good("recovery", "; ".join(parts) or "not known until a worker runs")
 
 

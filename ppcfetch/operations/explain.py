@@ -44,6 +44,10 @@ _LOOKED_AT = 1000
 
 _SELECT = f"""
 SELECT {VIEW_COLUMNS}, jobs.admitted, jobs.needs_permit, statement_timestamp() AS now,
+    jobs.starts > 0 OR CASE jobs.state WHEN 'running' THEN 0 ELSE 1 END < (
+        SELECT count(*) FROM recoveries
+        WHERE job_id = jobs.id AND recovered_at > now() - interval '1 hour'
+    ) AS is_suspect,
     CASE WHEN jobs.needs_permit THEN 0 WHEN jobs.state = 'queued' AND NOT jobs.admitted THEN (
         SELECT count(*) FROM (
             SELECT FROM jobs AS other
@@ -101,6 +105,10 @@ class Situation:
     needs_permit: bool = False
     is_holder_dead: bool = False
     is_holder_cut_off: bool = False
+    is_suspect: bool = False
+    """The job has lost workers lately, so that its next lease may have to wait for a turn."""
+    living: frozenset[str] = frozenset()
+    """The consumer names of the workers that are alive."""
 
     @property
     def beat(self) -> datetime:
@@ -197,6 +205,7 @@ def _explain_rows(
             tuple(one for one in broken if one.away),
             errors,
             needs_permit=row.needs_permit,
+            is_suspect=row.is_suspect,
         )
         for row in rows
     ]
@@ -214,6 +223,7 @@ def _explain_rows(
                 rest=rest,
                 is_holder_dead=it.job.holder in dead,
                 is_holder_cut_off=it.job.holder in cut_off,
+                living=frozenset(owners.keys() - dead),
             )
             for it in situations
         ]
@@ -378,9 +388,11 @@ def _place_in_line(it: Situation) -> Reason:
     if message.pool is not job.pool:
         why = f"its message is in the stream of {message.pool}, but it belongs to {job.pool}"
         return why, f"the worker that receives the message moves it to {job.pool}"
+    if it.is_suspect and message.consumer in it.living:
+        return _suspects_turn(message)
     if message.consumer is not None:
         why = f"{message.consumer} has received its message, but not started"
-        return why, f"if it does not start, another worker takes over in {_takeover(it, message)}"
+        return why, f"if it does not start, a free worker takes over in {_takeover(it, message)}"
     if it.ahead:
         return f"jobs ahead of it: {it.ahead:,}", "a worker takes it after them"
     return "it is next", "a worker takes it as soon as a thread is free"
@@ -421,8 +433,20 @@ def _after_expiry(it: Situation) -> Iterator[Reason]:
         yield f"{why}, and the job has no message", _swept(it)
     elif it.message is None or it.message.consumer is None:
         yield why, "the worker that receives its message continues after the last page"
+    elif it.is_suspect and _is_claimed(it, it.message):
+        yield _suspects_turn(it.message)
     else:
-        yield why, f"another worker takes over in {_takeover(it, it.message)} at the latest"
+        yield why, f"a free worker takes over in {_takeover(it, it.message)} at the latest"
+
+
+def _is_claimed(it: Situation, message: MessageLocation) -> bool:
+    """Return whether a living worker got the message well after the job's last heartbeat."""
+    return message.consumer in it.living and it.now - message.idle > it.beat + it.limits.renew
+
+
+def _suspects_turn(message: MessageLocation) -> Reason:
+    why = f"it has lost a worker, so it waits as a suspect job at {message.consumer}"
+    return why, "it gets its turn: a worker runs one suspect at a time, the longest waiting first"
 
 
 def _takeover(it: Situation, message: MessageLocation) -> str:

@@ -39,7 +39,9 @@ WHERE NOT EXISTS (SELECT FROM failed_chores)
 
 _ALARMS = text(f"""
 SELECT has_jobs AS stuck_interactive, has_jobs AS stuck_bulk, has_jobs AS ledger_differs,
-    has_jobs AS crash_loop, EXISTS (SELECT FROM failed_chores) AS sweep_fails,
+    has_jobs OR EXISTS (SELECT FROM worker_runs WHERE died_at > now() - interval '1 hour')
+        AS crash_loop,
+    EXISTS (SELECT FROM failed_chores) AS sweep_fails,
     EXISTS (SELECT FROM jobs WHERE state = 'dead') AS jobs_die,
     EXISTS (SELECT FROM account_mail WHERE error IS NOT NULL)
         OR EXISTS (SELECT FROM subscriptions WHERE mail_failing_since IS NOT NULL) AS mail_fails,

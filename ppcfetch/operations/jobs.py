@@ -62,6 +62,8 @@ class JobFilter:
     """A part of the error."""
     since: datetime | None = None
     """Only jobs that ended at or after this time."""
+    only_undecided: bool = False
+    """Only dead jobs that are neither discarded nor superseded by newer work."""
 
 
 VIEW_COLUMNS = """
@@ -119,6 +121,8 @@ class JobViews:
             conditions.append(f"state IN ({states})")
         if not wanted.with_discarded:
             conditions.append("discarded_at IS NULL")
+        if wanted.only_undecided:
+            conditions.append("id IN (SELECT id FROM undecided_jobs)")
         statement = text(
             f"SELECT {VIEW_COLUMNS} FROM jobs WHERE {' AND '.join(conditions) or 'true'}"  # noqa: S608 -- our own names
             " ORDER BY id DESC LIMIT :count"

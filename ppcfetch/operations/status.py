@@ -34,8 +34,7 @@ _POOLS = text(f"""
 SELECT ready.due, line.due AS waiting, ready.postponed + line.postponed AS not_yet_due,
     ready.running, (
         SELECT count(*) FROM (
-            SELECT pool FROM jobs WHERE state = 'dead' AND discarded_at IS NULL
-            ORDER BY id DESC LIMIT :most
+            SELECT pool FROM undecided_jobs ORDER BY id DESC LIMIT :most
         ) newest WHERE pool = one.pool
     ) AS dead,
     now() - least(ready.oldest, line.oldest) AS oldest,

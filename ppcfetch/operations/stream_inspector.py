@@ -76,6 +76,10 @@ class RedisInspector:
         """Count deliveries that have been idle for this long, up to MAX_COUNTED."""
         return overdue(self._client, self._keys.stream(pool), GROUP, idle)
 
+    def overdue_messages(self, pool: Pool, idle: timedelta) -> set[str]:
+        """Return the message IDs of the deliveries that `overdue` counts."""
+        return _overdue_messages(self._client, self._keys.stream(pool), GROUP, idle)
+
     def counted(self, beginning: str) -> int:
         """Return how often all processes have counted events whose names begin like this."""
         with translated():
@@ -173,6 +177,10 @@ def overdue(client: Redis, stream: str, group: str, idle: timedelta) -> int:
 
     Raises: StreamUnavailable.
     """
+    return len(_overdue_messages(client, stream, group, idle))
+
+
+def _overdue_messages(client: Redis, stream: str, group: str, idle: timedelta) -> set[str]:
     milliseconds = round(idle / timedelta(milliseconds=1))
     with translated():
         try:
@@ -181,6 +189,6 @@ def overdue(client: Redis, stream: str, group: str, idle: timedelta) -> int:
             )
         except ResponseError as exc:
             if any(words in str(exc) for words in ABSENT):
-                return 0
+                return set()
             raise
-    return len(rows)
+    return {client.get_encoder().decode(row["message_id"], force=True) for row in rows}

@@ -120,3 +120,5 @@ class WorkerPorts:
     """Without it, only time ends a lease."""
     signs_of_life: SignsOfLife | None = None
     """Without them, this worker takes no other for dead."""
+    note_failure: Callable[[], None] = lambda: None
+    """Makes the end of this process count as a death, although its ports are closed in order."""

@@ -5,6 +5,7 @@ from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field, replace
 from datetime import timedelta
 from functools import partial
+from threading import Event
 
 from ppcfetch.archive.ad import PreviewKind
 from ppcfetch.archive.egress import Proxy
@@ -51,6 +52,7 @@ from ppcfetch.queue.postgres.kinds import Kinds, Steps
 from ppcfetch.queue.postgres.pauses import PostgresPauses
 from ppcfetch.queue.postgres.presence import PostgresPresence, show_presence
 from ppcfetch.queue.postgres.sweep import PostgresDue, forget_worker, note_worker, read_epoch
+from ppcfetch.queue.postgres.worker_runs import begin_run, forget_run, note_deaths
 from ppcfetch.queue.redis.consumers import ConsumerName, take_name, this_process
 from ppcfetch.queue.redis.maintenance import RedisStreamMaintenance
 from ppcfetch.queue.redis.signs_of_life import RedisSignsOfLife
@@ -308,6 +310,7 @@ def open_worker(
         name = _take_name(
             stack, work, redis, pool=pool, settings=settings, threads=threads, process=process
         )
+        note_failure = _record_run(stack, work, process, pool)
         queue_outdated(work)
         consumer = name.holder.consumer
         tools = Tools(stack, settings, addresses, work, redis, SystemClock(), consumer, kinds)
@@ -353,6 +356,7 @@ def open_worker(
             idle_chores=partial(idle_chores, work),
             note_database=watch_database(work, redis, settings),
             is_first_start=sweeper_turn(work) is None,
+            note_failure=note_failure,
         )
 
 
@@ -439,9 +443,24 @@ def _take_name(
     stack.callback(release)
     stack.enter_context(sharing_counts(redis.rest, Keys()))
     turn = settings.sweep_every * TURN_IN_ROUNDS
+    note_deaths(database, name.holder.consumer)
     note_worker(database, name.holder, turn, threads=threads, lease=lease)
     note_settings(database, "workers", settings.shared)
     return name
+
+
+def _record_run(stack: ExitStack, database: Engine, process: str, pool: Pool) -> Callable[[], None]:
+    """Record this process until it stops; return a function that makes that stop a death."""
+    has_failed = Event()
+
+    def end() -> None:
+        if not has_failed.is_set():
+            with suppress(DatabaseUnavailable):
+                forget_run(database, process)
+
+    stack.callback(end)
+    begin_run(database, process, pool)
+    return has_failed.set
 
 
 def _schedule(settings: Settings, work: Engine, redis: Connections, pauses: Pauses) -> Schedule:

@@ -69,6 +69,7 @@ _TIMES = {
     "sessions": ("expires_at",),
     "turns": ("expires_at",),
     "watches": ("created_at",),
+    "worker_runs": ("started_at", "died_at"),
     "workers": ("expires_at",),
 }
 

@@ -1,6 +1,7 @@
 """An alarm begins and ends with real processes."""
 
 import json
+import signal
 
 import pytest
 from redis import Redis
@@ -17,6 +18,27 @@ from tests.support.servers.raw_server import Connection, serving
 from tests.support.waiting import wait_until
 
 pytestmark = pytest.mark.proof
+
+BULK_SESSIONS = """
+SELECT count(*) FROM pg_stat_activity
+WHERE datname = current_database() AND application_name ~ 'bulk$'
+"""
+FAILING = """
+import sys
+from contextlib import contextmanager
+from dataclasses import replace
+from ppcfetch.pool import Pool
+from ppcfetch.settings import load_settings
+from ppcfetch.wiring.worker import open_worker
+from workers.main import run_worker
+
+@contextmanager
+def failing(*arguments, **options):
+    with open_worker(*arguments, **options) as ports:
+        yield replace(ports, note_database=lambda problem: 1 / 0)
+
+sys.exit(run_worker(load_settings(), pool=Pool.BULK, threads=1, opening=failing))
+"""
 
 
 @pytest.fixture(autouse=True)
@@ -47,6 +69,45 @@ def test_a_pool_without_workers_is_reported_once_and_so_is_its_end(deployment: D
     assert logged == ["alarm.began"]
     assert code == 1
     assert "no worker" in output
+
+
+def let_minutes_pass(deployment: Deployment, minutes: int) -> None:
+    deployment.query(
+        "UPDATE worker_runs SET started_at = started_at - length, died_at = died_at - length"
+        " FROM make_interval(mins => %s) AS length RETURNING 1",
+        minutes,
+    )
+
+
+def test_a_worker_that_keeps_dying_is_reported_whatever_its_jobs(deployment: Deployment) -> None:
+    """Its lease is long, so it never gets the same name twice."""
+    watcher = deployment.start_worker("interactive")
+    long_lease = {"PPCFETCH_LEASE_SECONDS": "3600", "PPCFETCH_STALL_SECONDS": "10800"}
+    worker, deaths = deployment.start_worker("bulk", **long_lease), []
+    for ending in (signal.SIGKILL, signal.SIGTERM, signal.SIGKILL):
+        assert watcher.events("alarm.began") == []
+        let_minutes_pass(deployment, 10)
+        pid = worker.popen.pid
+        worker.signal(ending)
+        worker.wait()
+        wait_until(lambda: not deployment.one(BULK_SESSIONS), describe="its sessions are closed")
+        worker = deployment.start_worker("bulk", **long_lease)
+        deaths.append(deployment.one("SELECT count(died_at) FROM worker_runs WHERE pool = 'bulk'"))
+
+    (began,) = wait_until(lambda: watcher.events("alarm.began"), describe="the alarm begins")
+    let_minutes_pass(deployment, 60)
+
+    wait_until(lambda: watcher.events("alarm.ended"), describe="the alarm ends after a calm")
+    assert (deaths, began["alarm"]) == ([1, 1, 2], "crash_loop")
+    assert "workers of the pool bulk keep dying: 2 since" in began["message"]
+    assert f" pid {pid} " in began["message"]
+
+
+def test_a_worker_that_exits_after_a_fault_of_its_own_has_died(deployment: Deployment) -> None:
+    code = deployment.start("failing", "-c", FAILING).wait()
+    deployment.start_worker("bulk")
+
+    assert (code, deployment.one("SELECT count(died_at) FROM worker_runs")) == (71, 1)
 
 
 def test_the_usual_mistakes_of_other_programs_on_our_streams_are_named(

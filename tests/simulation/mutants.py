@@ -87,9 +87,13 @@ ppcfetch/queue/postgres/admission.py
 * a job in a crash loop takes no place in the window (contract/queue/postgres/test_crash_loops.py)
 - jobs.fence < 3 OR
 + true OR
-ppcfetch/operations/alarms/queue.py
-* one crash is no crash loop (contract/operations/test_alarms.py)
--  HAVING count(*) > 1
+ppcfetch/operations/crashes.py
+* one crash is no crash loop (contract/operations/test_crash_alarms.py)
+- earlier_death <= started_at
++ true
+ppcfetch/operations/suspects.py
+* a suspect that never gets its turn is stranded (contract/operations/test_crash_alarms.py)
+-  and message.idle < turn * len(jobs)
 ppcfetch/operations/worker_liveness.py
 * an idle worker needs no sign of life (contract/operations/test_worker_liveness.py)
 -  and (owes_sign or is_silent)

@@ -51,7 +51,6 @@ def confirm_dead(action: str) -> Response:
         )
     if not jobs:
         return done("ops.list_dead", _("Those jobs no longer need a decision."))
-    # The newest, since older ones are more often superseded and would stay in the way.
     chosen = jobs[-MAX_AT_ONCE:]
     return page(
         "confirm_dead",

@@ -97,6 +97,8 @@ RIGHTS = {
     "suggestion_requests": Rights(READ, ADD, WRITE),
     "turns": Rights(READ, WRITE, WRITE),
     "wording_queue": Rights(READ, ADD, WRITE),
+    "undecided_jobs": Rights(READ, READ, READ),
+    "worker_runs": Rights(READ, READ, WRITE),
     "workers": Rights(READ, READ, WRITE),
     # Operations
     "alarms": Rights(READ, WRITE, WRITE),

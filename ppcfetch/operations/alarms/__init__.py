@@ -75,7 +75,7 @@ def causes(  # noqa: PLR0913 - all but two are named
         differing_ledger, engine, Ledger(partial(read_books, engine, redis)), lease
     )
     found["sweep_fails"] = partial(failing_chores, engine)
-    found["crash_loop"] = partial(crash_loop, engine)
+    found["crash_loop"] = partial(crash_loop, engine, lease)
     found["jobs_die"] = partial(dying_jobs, engine)
     found["mail_fails"] = partial(failing_mail, engine)
     found["backup_fails"] = partial(failing_backup, engine, backup_overdue, lease)

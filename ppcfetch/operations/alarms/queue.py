@@ -11,9 +11,11 @@ from ppcfetch.infrastructure.database.restored import is_drill
 from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.alarms.archive import wrong_source
 from ppcfetch.operations.alarms.problem import Problem
+from ppcfetch.operations.crashes import describe_crash_loop
 from ppcfetch.operations.ledger import Kind, Ledger
 from ppcfetch.operations.planned_waiting import waits_as_planned
 from ppcfetch.operations.stream_inspector import RedisInspector
+from ppcfetch.operations.suspects import count_stranded
 from ppcfetch.operations.sweeper import failed_chores, sweeper_turn
 from ppcfetch.pool import Pool
 from ppcfetch.queue.postgres.pauses import PostgresPauses
@@ -59,21 +61,9 @@ WHERE id = ANY(CAST(:ids AS bigint[])) AND state = 'running'
     AND beat_at > clock_timestamp() - CAST(:lease AS interval)
 """)
 
-_RECOVERED_OFTEN = text("""
-SELECT id, kind, subject, times, count(*) OVER () AS total
-FROM (
-    SELECT job_id AS id, count(*) AS times FROM recoveries
-    WHERE pool = ANY(CAST(:pools AS text[])) AND recovered_at > now() - interval '1 hour'
-    GROUP BY job_id HAVING count(*) > 1
-) recovered JOIN jobs USING (id)
-WHERE state IN ('queued', 'running')
-ORDER BY times DESC, id LIMIT 3
-""")
-
 _DEAD = text("""
-SELECT count(*) AS jobs, left(mode() WITHIN GROUP (ORDER BY error), 200) AS error FROM jobs
-WHERE state = 'dead' AND discarded_at IS NULL
-    AND finished_at > statement_timestamp() - interval '1 hour'
+SELECT count(*) AS jobs, left(mode() WITHIN GROUP (ORDER BY error), 200) AS error
+FROM undecided_jobs WHERE finished_at > statement_timestamp() - interval '1 hour'
 """)
 
 
@@ -97,7 +87,8 @@ def _unsettled(engine: Engine, redis: Redis, pool: Pool, lease: timedelta) -> Pr
             " take it from each other; ppcfetch status --workers shows who they are"
         )
     limit = lease * STANDSTILL_LEASES
-    if count := RedisInspector(redis, Keys()).overdue(pool, limit):
+    inspector = RedisInspector(redis, Keys())
+    if count := count_stranded(engine, inspector, pool, lease=lease, idle=limit):
         message = (
             f"deliveries of the pool {pool} that no worker has renewed or recovered for"
             f" {duration(limit)}: {count:,}; ppcfetch status --workers shows who holds them"
@@ -186,17 +177,8 @@ def dying_jobs(engine: Engine) -> Problem | None:
     )
 
 
-def crash_loop(engine: Engine) -> Problem | None:
-    """Report unfinished jobs that have lost several workers; one crash costs each job only one."""
+def crash_loop(engine: Engine, lease: timedelta = timedelta(minutes=1)) -> Problem | None:
+    """Report workers that keep dying, and the jobs that keep losing their workers."""
     with translated(), engine.connect() as connection:
-        jobs = connection.execute(_RECOVERED_OFTEN, {"pools": list(map(str, Pool))}).all()
-    if not jobs:
-        return None
-    listed = [f"job {job.id} ({job.kind} {job.subject}) {job.times:,} times" for job in jobs]
-    if others := jobs[0].total - len(jobs):
-        listed.append(f"and {others:,} more")
-    return Problem(
-        f"jobs keep losing their workers, and were recovered within an hour: {', '.join(listed)};"
-        " look for crashes or a lack of memory in the workers' logs, and if a job is the cause,"
-        f" stop it: ppcfetch cancel {jobs[0].id}"
-    )
+        message = describe_crash_loop(connection, lease)
+    return Problem(message) if message else None

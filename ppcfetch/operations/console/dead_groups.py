@@ -18,7 +18,7 @@ SELECT md5(kind || ' ' || cause) AS key, kind,
 FROM (
     SELECT id, kind, subject, finished_at, error,
         regexp_replace(replace(coalesce(error, ''), subject, '…'), '[0-9]{{4,}}', '…', 'g') AS cause
-    FROM jobs WHERE state = 'dead' AND discarded_at IS NULL ORDER BY id DESC LIMIT {MAX_COUNTED}
+    FROM undecided_jobs ORDER BY id DESC LIMIT {MAX_COUNTED}
 ) newest
 GROUP BY kind, cause ORDER BY count(*) DESC, max(id) DESC
 """)  # noqa: S608 -- our own numbers

@@ -33,6 +33,7 @@ from ppcfetch.operations.recoveries import count_recoveries
 from ppcfetch.operations.servers import DatabaseFacts, refused_write
 from ppcfetch.operations.status import PoolState, pool_states
 from ppcfetch.operations.stream_inspector import RedisInspector
+from ppcfetch.operations.suspects import count_stranded
 from ppcfetch.pool import Pool
 from ppcfetch.tracking.lateness.lateness import count_stopped
 
@@ -137,7 +138,8 @@ class Metrics(Collector):
         readers = (
             [] if database is None else [self._read_pools, self._read_alarms, self._read_watches]
         )
-        readers += [] if redis is None else [self._read_redis, self._read_counts]
+        read_redis = partial(self._read_redis, has_database=database is not None)
+        readers += [] if redis is None else [read_redis, self._read_counts]
         for read in readers:
             yield from _answer(partial(list, read())) or ()
 
@@ -162,9 +164,11 @@ class Metrics(Collector):
         what = "Watched domains without a check for two intervals."
         yield GaugeMetricFamily("ppcfetch_watches_stopped", what, value=domains)
 
-    def _read_redis(self) -> Iterator[Metric]:
+    def _read_redis(self, *, has_database: bool) -> Iterator[Metric]:
         inspector = RedisInspector(self.redis, self.keys)
-        overdue = {str(pool): inspector.overdue(pool, self.lease) for pool in Pool}
+        stranded = partial(count_stranded, self.engine, inspector, lease=self.lease)
+        count = stranded if has_database else inspector.overdue
+        overdue = {str(pool): count(pool, idle=self.lease) for pool in Pool}
         what = "Messages that no worker has renewed or recovered for a lease, up to 1,000"
         yield _gauge("messages_overdue", what, "pool", overdue)
         states = [one.state for one in inspector.egresses(self.egresses)]

@@ -116,7 +116,7 @@ def _eviction(policy: str | None) -> Finding:
     if policy == "noeviction":
         return good("eviction", found)
     if policy.startswith("volatile-"):
-        risk = "jobs are safe, but a full Redis forgets rate limits and the names of workers"
+        risk = "jobs are safe, but a full Redis forgets rate limits and which workers are alive"
         return warn("eviction", f"{found}: {risk}", f"keep its memory from filling, or {advice}")
     return bad("eviction", f"{found}: Redis may delete the stream", advice)
 

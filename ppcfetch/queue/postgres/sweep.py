@@ -29,6 +29,9 @@ RETURNING holder
 """)
 
 _SEEN = text(f"""
+WITH revived AS (
+    UPDATE worker_runs SET died_at = NULL WHERE process = :process AND died_at IS NOT NULL
+)
 INSERT INTO workers (consumer, process, expires_at, seen_at, process_key, server_started_at)
 VALUES (
     :holder, :process, clock_timestamp() + CAST(:length AS interval), clock_timestamp(), :key,

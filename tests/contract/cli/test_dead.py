@@ -7,6 +7,7 @@ from ppcfetch.queue.job import JobState
 from ppcfetch.queue.outcome import Dead
 from tests.contract.cli.commands_rig import NOWHERE, Commands
 from tests.contract.database_rig import an_ad
+from tests.contract.operations.test_alarms import problems
 
 
 def dead_jobs(commands: Commands, *domains: str) -> list[int]:
@@ -30,6 +31,33 @@ def test_dead_jobs_are_listed_newest_first_in_pages(commands: Commands) -> None:
     assert [row["job"] for row in rest] == [first]
     assert "shop.example" in commands.run("dead", "list").stdout
     assert commands.run("dead", "list", "--pool", "bulk").stdout.strip() == "There are none."
+
+
+@pytest.mark.parametrize("command", [["dead", "list"], ["jobs"]])
+def test_a_list_that_is_cut_says_how_to_continue(commands: Commands, command: list[str]) -> None:
+    dead_jobs(commands, "a.example", "b.example", "c.example")
+
+    cut, whole = (commands.run(*command, "--limit", limit) for limit in "23")
+
+    assert "more jobs than the 2 shown: raise --limit, or continue with --after 2." in cut.stderr
+    assert ("a.example" in cut.stdout, whole.stderr) == (False, "")
+
+
+def test_superseded_jobs_need_no_decision(commands: Commands) -> None:
+    rig, domains = commands.database, [f"{name}.example" for name in "abcdefg"]
+    *superseded, last = dead_jobs(commands, *domains)
+    before = problems(commands)
+    newer = [rig.queued(domain) for domain in domains[:-1]]
+    rig.write(rig.lease(newer[0]), last=True)
+
+    retried = commands.run("dead", "retry", "--all")
+
+    assert (retried.exit_code, retried.stdout) == (0, f"Job {last} was queued.\n")
+    assert ("jobs_die" in before, "jobs_die" in problems(commands)) == (True, False)
+    assert commands.findings()["dead jobs"]["found"] == "none"
+    assert [row["job"] for row in commands.json("dead", "list", "--all")] == superseded[::-1]
+    commands.run("cancel", str(newer[1]))  # It has read nothing, so it replaces nothing.
+    assert [row["job"] for row in commands.json("dead", "list")] == [superseded[1]]
 
 
 def test_a_discarded_job_is_only_listed_among_all(commands: Commands) -> None:

@@ -33,7 +33,6 @@ from ppcfetch.queue.postgres.sweep import take_turn
 from ppcfetch.queue.redis.stream import FIELD, encode
 from tests.contract.cli.commands_rig import Commands
 from tests.contract.database_rig import LEASE, MOMENT, RealRig
-from tests.contract.queue.postgres.test_crash_loops import crash
 from tests.support.source import ROOT
 
 STREAM = Keys().stream(Pool.INTERACTIVE)
@@ -194,23 +193,6 @@ def test_jobs_that_waited_through_a_drill_get_time_to_start(commands: Commands) 
     rig.passes(LEASE * STANDSTILL_LEASES + MOMENT)
 
     assert (at_once, list(problems(commands))) == ({}, ["stuck_interactive"])
-
-
-def test_jobs_that_are_recovered_again_and_again(commands: Commands) -> None:
-    rig = commands.database
-    jobs = [rig.queued(f"{name}.example") for name in "abcde"]
-    crash(rig, *jobs, times=2)
-    recovered_once = problems(commands)
-    crash(rig, *jobs)
-    crash(rig, jobs[-1])
-    commands.run("cancel", str(jobs[0]))
-    message = problems(commands)["crash_loop"]
-    rig.passes(timedelta(hours=1))
-
-    assert "crash_loop" not in recovered_once | problems(commands)
-    assert "job 5 (walk e.example) 3 times, job 2 (walk b.example) 2 times, job 3" in message
-    assert "and 1 more;" in message
-    assert message.endswith("ppcfetch cancel 5")
 
 
 def test_a_restart_between_two_jobs_is_no_standstill(commands: Commands) -> None:

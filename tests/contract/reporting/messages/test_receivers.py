@@ -46,6 +46,19 @@ def states(reader):
     ]
 
 
+def test_a_dead_message_needs_a_decision_until_a_later_one_has_said_the_same(reader):
+    run = reader.postgres.run
+    queue(reader, "https://hooks.example/news")
+    run(
+        "UPDATE jobs SET state = 'dead', finished_at = now(),"
+        " checkpoint = jsonb_build_object('until', now()) WHERE kind = 'message'"
+    )
+    before = run("SELECT id FROM undecided_jobs")
+    run("UPDATE subscriptions SET told_until = now()")
+
+    assert (len(before), len(run("SELECT id FROM undecided_jobs"))) == (1, 0)
+
+
 def test_every_chat_shows_messages_and_alarms(reader):
     with receiver() as (address, received):
         queue(reader, *(address + path for path in CHATS))

@@ -1,0 +1,75 @@
+"""The record of worker processes that died, with or without jobs. Only alarms read the record.
+
+A worker adds a row when it starts, and deletes the row when it stops cleanly. A dead worker can
+write nothing, so each worker that starts marks the rows whose process is gone. A worker that was
+marked by mistake clears the mark in its sweeper's next round.
+"""
+
+from typing import Any
+
+from sqlalchemy import Engine, text
+
+from ppcfetch.infrastructure.database.driver import driver
+from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.pool import Pool
+from ppcfetch.queue.postgres.presence import Sessions, key_of, read_sessions
+
+_OPEN_RUNS = text("""
+SELECT process, server_started_at, seen_at,
+    (expires_at > now() AND consumer <> :consumer) IS true AS is_current
+FROM worker_runs LEFT JOIN workers USING (process) WHERE died_at IS NULL
+""")
+
+_MARK_DEAD = text("""
+UPDATE worker_runs SET died_at = least(
+    clock_timestamp(), (SELECT max(expires_at) FROM workers WHERE process = worker_runs.process)
+)
+WHERE process IN (
+    SELECT process FROM worker_runs
+    WHERE process = ANY(CAST(:processes AS text[])) AND died_at IS NULL
+    ORDER BY process FOR UPDATE
+)
+""")
+
+_BEGIN = text("""
+WITH pruned AS (
+    DELETE FROM worker_runs WHERE process IN (
+        SELECT process FROM worker_runs WHERE died_at < now() - interval '1 day'
+        FOR UPDATE SKIP LOCKED
+    )
+)
+INSERT INTO worker_runs (process, pool) VALUES (:process, :pool)
+""")
+
+_FORGET = text("DELETE FROM worker_runs WHERE process = :process")
+
+
+def note_deaths(engine: Engine, consumer: str) -> None:
+    """Mark the workers that are gone, before a new worker overwrites the row of `consumer`."""
+    with translated(), engine.connect() as connection:
+        runs = connection.execute(_OPEN_RUNS, {"consumer": consumer}).all()
+        with driver(connection) as raw:
+            sessions = read_sessions(raw) if runs else None
+    if dead := [run.process for run in runs if _is_gone(run, sessions)]:
+        with translated(), engine.begin() as connection:
+            connection.execute(_MARK_DEAD, {"processes": dead})
+
+
+def _is_gone(run: Any, sessions: Sessions | None) -> bool:
+    if not run.is_current:
+        return True
+    return sessions is not None and sessions.lacks(
+        key_of(run.process), locked_on=run.server_started_at, heard_at=run.seen_at
+    )
+
+
+def begin_run(engine: Engine, process: str, pool: Pool) -> None:
+    """Store that a worker has started, and delete the deaths that are older than a day."""
+    with translated(), engine.begin() as connection:
+        connection.execute(_BEGIN, {"process": process, "pool": pool})
+
+
+def forget_run(engine: Engine, process: str) -> None:
+    """Store that a worker has stopped cleanly."""
+    with translated(), engine.begin() as connection:
+        connection.execute(_FORGET, {"process": process})

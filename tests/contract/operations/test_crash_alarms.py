@@ -1,0 +1,189 @@
+"""What operators are told when workers die: the true cause, for as long as it lasts."""
+
+from datetime import timedelta
+from functools import partial
+from itertools import count
+
+import pytest
+
+from ppcfetch.archive.egress import DIRECT
+from ppcfetch.infrastructure.redis.keys import GROUP, Keys
+from ppcfetch.operations.alarms import Alarms
+from ppcfetch.operations.monitoring.metrics import Metrics
+from ppcfetch.operations.servers.postgres import database_facts
+from ppcfetch.operations.stream_inspector import RedisInspector
+from ppcfetch.queue.lease import Holder
+from ppcfetch.queue.outcome import Done, HandBack
+from ppcfetch.queue.postgres.sweep import note_worker
+from ppcfetch.queue.postgres.worker_runs import begin_run, forget_run, note_deaths
+from tests.contract.database_rig import LEASE, MOMENT
+from tests.contract.operations.test_alarms import STREAM, problems
+from tests.contract.queue.postgres.test_crash_loops import crash
+
+PIDS = count(100)
+MINUTE = timedelta(minutes=1)
+
+
+def start(rig, name="interactive.1", *, threads=4, silent_after=timedelta(days=9)):
+    """Store what a worker stores at its start. Taking a name shows that its last owner is gone."""
+    holder = Holder(name, f"alder pid {next(PIDS)} uuid")
+    note_deaths(rig.engine, name)
+    note_worker(rig.engine, holder, silent_after, threads=threads)
+    begin_run(rig.engine, holder.process, Keys.pool_of(name))
+    return holder
+
+
+def crash_loop(commands):
+    return problems(commands).get("crash_loop")
+
+
+def queue(rig, number):
+    return [rig.queued(f"shop-{index}.example") for index in range(number)]
+
+
+def test_jobs_that_shared_a_dying_worker_are_all_listed_and_none_is_blamed(commands):
+    rig = commands.database
+    jobs = queue(rig, 4)
+    for _ in range(3):
+        start(rig)
+        crash(rig, *jobs)
+    tie = crash_loop(commands)
+    crash(rig, jobs[-1])
+    rising = crash_loop(commands)
+    commands.run("cancel", "4")
+    cancelled = crash_loop(commands)
+    rig.passes(10 * LEASE)
+
+    assert tie.count(" 2 times") == 4
+    assert "hour: job 4 (walk shop-3.example) 3 times, job 1 " in rising
+    assert "job 4" not in cancelled
+    assert all("(ppcfetch cancel JOB) only if" in message for message in (tie, rising, cancelled))
+    assert crash_loop(commands) is None
+
+
+def test_a_job_that_outlives_three_workers_is_listed_with_a_whole_workers_jobs(commands):
+    """No worker has started again here, so only the recoveries show the loop."""
+    rig = commands.database
+    rig.let_in(window=20)
+    start(rig, threads=11)
+    jobs = queue(rig, 12)
+    crash(rig, *jobs, times=3)
+    twice = crash_loop(commands)
+    crash(rig, jobs[-1])
+    message = crash_loop(commands)
+
+    assert twice is None
+    assert message.startswith("jobs keep losing their workers")
+    assert (message.count(" times"), "and 1 more;" in message) == (11, True)
+
+
+@pytest.mark.parametrize(("life", "calm"), [(MOMENT, 10 * LEASE), (40 * MINUTE, 60 * MINUTE)])
+def test_a_worker_that_keeps_dying_under_small_checks_is_told_until_it_stops(commands, life, calm):
+    rig = commands.database
+    worker, told = start(rig), []
+    for job in queue(rig, 4):
+        rig.jobs.settle([(rig.lease(job, worker), Done())])
+        rig.passes(life)
+        told.append(bool(crash_loop(commands)))
+        dead, worker = worker, start(rig)
+    rig.passes(calm - MINUTE)
+    message, finding = crash_loop(commands), commands.findings()["recovery"]
+    rig.passes(MINUTE)
+
+    assert told == [False, False, True, True]
+    assert message.startswith("workers of the pool interactive keep dying")
+    assert f"({dead.process.removesuffix(' uuid')})" in message
+    assert "cancel" not in message
+    assert finding["found"].startswith("workers keep dying")
+    assert crash_loop(commands) is None
+
+
+def test_a_crash_of_a_machine_or_a_deploy_that_kills_is_no_loop(commands):
+    for _ in ("old", "new"):
+        for name in ("interactive.1", "bulk.1", "bulk.2", "bulk.3"):
+            start(commands.database, name)
+            commands.database.passes(MINUTE)
+
+    assert len(commands.database.run("SELECT 1 FROM worker_runs WHERE died_at < now()")) == 4
+    assert crash_loop(commands) is None
+
+
+def test_clean_stops_and_crashes_more_than_an_hour_apart_are_no_loop(commands):
+    rig = commands.database
+    for life in (timedelta(0), timedelta(days=1), 61 * MINUTE):
+        start(rig)
+        rig.passes(life)
+    for _ in range(3):
+        forget_run(rig.engine, start(rig).process)
+
+    assert crash_loop(commands) is None
+    assert len(rig.run("SELECT 1 FROM worker_runs")) == 2  # The first death is over a day old.
+
+
+def test_a_worker_that_was_only_silent_has_not_died(commands):
+    rig = commands.database
+    start(rig)
+    silent = start(rig, silent_after=MOMENT)
+    rig.passes(LEASE)
+    start(rig, "interactive.2")
+    while_silent = crash_loop(commands)
+    rig.due.take_turn(silent, LEASE)
+
+    assert (bool(while_silent), crash_loop(commands)) == (True, None)
+
+
+def hold(commands, consumer, job, idle):
+    """Let a consumer hold the message of a job, without having renewed it for so long."""
+    commands.publish(job)
+    client = commands.redis.rest
+    client.xreadgroup(GROUP, consumer, {STREAM: ">"})
+    message = RedisInspector(client, Keys()).where(job).message_id
+    client.xclaim(STREAM, GROUP, consumer, 0, [message], idle=idle.seconds * 1000, justid=True)
+
+
+@pytest.fixture
+def suspects(commands):
+    """Return a worker with eight suspects. Job 1 has had its turn, and job 2 has just got one."""
+    rig, worker = commands.database, commands.start_worker()
+    jobs = queue(rig, 8)
+    crash(rig, *jobs, times=2)
+    rig.passes(2 * LEASE)
+    rig.jobs.settle([(rig.lease(1, worker), HandBack())])
+    rig.write(rig.lease(2, worker))
+    for job in jobs:
+        hold(commands, worker.consumer, job, 2 * LEASE)
+    return worker
+
+
+def metrics(commands):
+    engine = commands.database.engine
+    alarms, facts = Alarms(engine, {}, patience=LEASE), partial(database_facts, engine)
+    return Metrics(engine, commands.redis.rest, Keys(), LEASE, (DIRECT,), alarms, facts).text()
+
+
+def test_suspects_that_take_turns_are_not_stranded(commands, suspects):
+    assert problems(commands) == {}
+    assert b'messages_overdue{pool="interactive"} 0.0' in metrics(commands)
+    for job in ("1", "8"):
+        explained = commands.run("explain", job).stdout
+        assert f"waits as a suspect job at {suspects.consumer}" in explained
+        assert "takes over" not in explained
+
+
+def test_a_suspect_that_is_passed_over_and_other_deliveries_are_stranded(commands, suspects):
+    hold(commands, suspects.consumer, 8, 13 * LEASE)
+    hold(commands, "interactive.9", 7, 2 * LEASE)
+    hold(commands, suspects.consumer, commands.database.queued(), 2 * LEASE)
+
+    assert "for 90 seconds: 3;" in problems(commands)["pending_interactive"]
+    assert "a free worker takes over" in commands.run("explain", "7").stdout
+
+
+@pytest.mark.parametrize("is_alive", [True, False])
+def test_suspects_are_stranded_once_their_worker_gives_no_more_turns(commands, suspects, is_alive):
+    if is_alive:
+        commands.database.passes(2 * LEASE)
+    else:
+        commands.redis.rest.delete(Keys().consumer(suspects.consumer))
+
+    assert "for 90 seconds: 8;" in problems(commands)["pending_interactive"]
