@@ -137,7 +137,7 @@ def test_half_a_domain_is_never_shown_as_a_whole_one(site: Site) -> None:
 
     # Nothing is said of the ads that have gone quiet, or of all.
     assert option_counts(site.visitor(), ADDRESS) == {"active": 2, "new": 1}
-    assert "at least 1 running ad on" in page
+    assert "at least <b>1</b>" in page
     assert "From the ads found so far" in page
     assert "2 ads shown in the last 30 days</h2>" in site.visitor().get(ADDRESS + TABLE).text
     assert "3 ads so far</h2>" in site.visitor().get(f"{ADDRESS}?shown=all").text
