@@ -6,7 +6,7 @@ import pytest
 
 from tests.bench.test_requests import DOMAINS
 from tests.contract.tracking.over_time import small_plans
-from tests.contract.tracking.over_time.billed_rig import HOUR, RENEWAL, BilledSite
+from tests.contract.tracking.over_time.billed_rig import DAY, HOUR, RENEWAL, START, BilledSite
 from tests.contract.tracking.over_time.test_month import live_a_month
 from tests.contract.tracking.over_time.year.installation import installed, prepare_for_installing
 
@@ -39,7 +39,8 @@ def read_before(site):
 def test_five_brands_get_their_turns_for_three_periods(empty_database_url, redis_url, begin, plan):
     prepare_for_installing(empty_database_url)
     with installed(empty_database_url, redis_url) as product:
-        site = BilledSite(product, per_month=plan, renews_on=RENEWAL)
+        # Early enough to end in the past: the readers refuse dates after the real day.
+        site = BilledSite(product, per_month=plan, start=START - 50 * DAY)
         with site.worker.stack:
             begin(site)
             told = small_plans.live_days(site, 30)

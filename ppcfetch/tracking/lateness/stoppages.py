@@ -51,6 +51,8 @@ def read_stoppages(
     if with_mail and state.mail_failing_since:
         sentence = _("Your e-mail notifications have not been sent since {}: mail is not working.")
         found.append(sentence.format(moment(state.mail_failing_since)))
+    elif why and read_pace(connection, is_automatic=follows).hold is Hold.SHARE_USED:
+        return [*found, _("Fewer watches or a larger plan would help.")]
     return [*found, who_can_fix(connection, user_id)] if found else []
 
 

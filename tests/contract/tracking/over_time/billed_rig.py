@@ -84,11 +84,11 @@ class ChangingProvider(InProcess):
 class BilledSite:
     """The product with a provider, and Ada who uses it."""
 
-    def __init__(self, product, source="serpapi", settings=(), **plan):
+    def __init__(self, product, source="serpapi", settings=(), *, start=START, **plan):
         product.begin()
         self.postgres = ClockedRig(product.postgres.url, product.postgres.engine)
-        self.postgres.passes(START - datetime.now(UTC))
-        self.emulator = ChangingProvider(START.date())
+        self.postgres.passes(start - datetime.now(UTC))
+        self.emulator = ChangingProvider(start.date())
         self.product, self.shops = product, self.emulator.shops
         self.billing = self.emulator.providers.billing
         self.billing.clock = self.postgres.time

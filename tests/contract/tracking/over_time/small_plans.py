@@ -4,7 +4,7 @@ from itertools import pairwise
 
 from lxml import html
 
-from tests.contract.tracking.over_time.billed_rig import DAY, HOUR, RENEWAL
+from tests.contract.tracking.over_time.billed_rig import DAY, HOUR
 from tests.contract.tracking.over_time.shops import Account
 from tests.contract.tracking.over_time.test_month import CHECKS
 from tests.support.archives.sources import set_plan
@@ -36,7 +36,7 @@ def watch_read_brands(site, brands, plan=250):
     site.agree()
     site.passes(3 * HOUR)
     assert set(site.states().values()) == {"done"}
-    set_plan(site.emulator, per_month=plan, per_hour=50, renews_on=RENEWAL)
+    set_plan(site.emulator, per_month=plan, per_hour=50, renews_on=site.quota.renews_on)
     site.read_account(force=True)
     return path
 
