@@ -35,10 +35,9 @@ class FirstChecks:
     """Those that do not fit into the form, and are asked about afterwards."""
     outlook: Outlook | None = None
 
-    @property
-    def effect(self) -> str:
-        """When the checks would start, and how often the person's watches are checked then."""
-        return self.outlook.describe(self.checks) if self.outlook else ""
+    def effect(self, *, is_brief: bool = False) -> str:
+        """Return when the checks would start, and how often watches would be checked then."""
+        return self.outlook.describe(self.checks, is_brief=is_brief) if self.outlook else ""
 
     @property
     def price(self) -> str:

@@ -4,7 +4,7 @@ A first check goes before the same person's repeated checks, the cheapest first.
 of that person's share, except for a weekly check of the person's own and clients' domains.
 """
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 from enum import Enum, auto
 from math import ceil, inf
@@ -46,10 +46,11 @@ def estimate_first_check(size: Size, stopped: Fetch) -> Rest:
     return Rest(min(rest, unread + regular * has_paused), unread + stopped.pages, regular)
 
 
-def room_for_first_check(shares: DomainShares, domain: str) -> float:
-    """Return the searches that a domain's agreed first check may use."""
-    others = sum(searches for name, searches in shares.weekly.items() if name != domain)
-    return shares.searches - ceil(others)
+def rooms_for_first_checks(shares: DomainShares, domains: Iterable[str]) -> dict[str, float]:
+    """Return the searches that the agreed first check of each domain may use, if it goes next."""
+    weekly = shares.weekly
+    kept = sum(weekly.values())
+    return {name: shares.searches - ceil(kept - weekly.get(name, 0)) for name in domains}
 
 
 def forecast_first_checks(
@@ -59,16 +60,19 @@ def forecast_first_checks(
 
     `per_day` is the person's daily allowance, if there is one.
     """
-    starts = {}
+    rooms, later = (rooms_for_first_checks(period, rests) for period in (shares, shares.renewed))
+    weekly = shares.weekly
+    starts, costs, used, kept = {}, {}, 0, 0.0
     for name in sorted(rests, key=lambda name: (rests[name], name)):
         rest = rests[name]
-        if rest.now <= min(room_for_first_check(shares, name), per_day or inf):
-            starts[name] = Start.NOW
-            shares = shares.with_costs({name: rest.regular})
-            shares = replace(shares, searches=shares.searches - rest.now, has_agreed=True)
-        elif rest.later > room_for_first_check(shares.renewed, name):
+        if rest.now <= min(rooms[name] - used - kept, per_day or inf):
+            starts[name], costs[name] = Start.NOW, rest.regular
+            used += rest.now
+            kept += weekly.get(name, 0) * (rest.regular - 1)  # It had counted as one page.
+        elif rest.later > later[name]:
             starts[name] = Start.ABOVE_SHARE
         else:
             is_allowed = rest.later <= (per_day or inf)
             starts[name] = Start.AFTER_RENEWAL if is_allowed else Start.ABOVE_ALLOWANCE
-    return starts, shares
+    after = replace(shares.with_costs(costs), searches=shares.searches - used, has_agreed=True)
+    return starts, after

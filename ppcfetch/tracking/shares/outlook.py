@@ -49,8 +49,8 @@ class Outlook:
     quota: Quota
     per_day: int | None
 
-    def describe(self, checks: Sequence[FirstCheck]) -> str:
-        """Return what follows from agreeing to some first checks."""
+    def describe(self, checks: Sequence[FirstCheck], *, is_brief: bool = False) -> str:
+        """Return when some first checks would start, and unless `is_brief` the later intervals."""
         starts, after = self._forecast(checks)
         groups = {
             start: [check.domain for check in checks if starts[check.domain.name] is start]
@@ -60,7 +60,7 @@ class Outlook:
         if groups[Start.NOW]:
             starting = _("Reading {} starts now.").format(_name(groups[Start.NOW]))
             sentences.insert(0, starting if sentences else _("Reading starts now."))
-            sentences += self._describe_intervals(after)
+            sentences += [] if is_brief else self._describe_intervals(after)
         return " ".join(sentences)
 
     def explain_waiting(self) -> dict[str, str]:

@@ -167,7 +167,8 @@ class Shares:
         """Return a person's domains with the most that they can get, while so much is `spare`."""
         own = self.left[person] - self.spare / len(self.left)
         most = max(own + max(spare, 0), self.assured.get(person, 0))
-        demands, renewed = self.demands.get(person, {}), self.renewed
+        demands = self.demands.get(person, {})
+        renewed = self.renewed if demands else None
         whole = renewed.of_domains(person, PERIOD_DAYS, renewed.spare).searches if renewed else 0
         has_agreed = any(demand.had_first_check for demand in demands.values())
         return DomainShares(demands, most, days_left, self.ordinary, max(whole, most), has_agreed)

@@ -8,7 +8,7 @@ from math import inf
 from ppcfetch.fetching.refresh.fetch import WalkScope
 from ppcfetch.fetching.refresh.price import Size, with_margin
 from ppcfetch.tracking.shares.domain_shares import DomainShares
-from ppcfetch.tracking.shares.first_checks import estimate_first_check, room_for_first_check
+from ppcfetch.tracking.shares.first_checks import estimate_first_check, rooms_for_first_checks
 from ppcfetch.tracking.shares.fitting import Room, continue_within, fit_check
 from ppcfetch.tracking.shares.share import Due
 
@@ -59,11 +59,11 @@ class Turns:
         started, is_free = None, not self._under_way.has_first_check
         stopped = {due.domain.name: (due, due.stopped) for due in agreed if due.stopped}
         rests = {name: estimate_first_check(sizes[name], stopped[name][1]) for name in stopped}
+        rooms = rooms_for_first_checks(shares, rests)
         for name in sorted(rests, key=lambda name: (rests[name], name)):
-            most = room_for_first_check(shares, name)
-            if rests[name].now > min(most, room.per_day or inf):
-                break
-            most = min(most - self._under_way.searches, room.left_today)
+            if rests[name].now > min(rooms[name], room.per_day or inf):
+                continue
+            most = min(rooms[name] - self._under_way.searches, room.left_today)
             if is_free and rests[name].now <= most:
                 started = continue_within(*stopped[name], sizes[name], rests[name].now, most=most)
                 is_free = False

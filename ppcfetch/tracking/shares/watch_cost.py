@@ -81,12 +81,15 @@ def describe_watch_cost(
     if any(size.ads and size.checked_at is None and size.early_count is None for size in sizes):
         words = _("Watching costs up to {} searches a month today, and more with more ads.")
     limit = _LIMIT.format(number(int(share)))
+    price = f"{words.format(number(round(cost)))} {limit}"
+    if any(size.partly_read_ads for size in sizes):  # The form that agrees to those has an outlook.
+        return price
     watched = read_domain_demands(connection, every, quota, user_id).get(user_id, {})
     others = {name: one for name, one in watched.items() if name not in by_name}
     new = {name: _demand_of(size, every, reach) for name, size in by_name.items()}
     ordinary = read_ordinary_searches(connection)
     effect = _describe_effect(new, others, share, every=every, ordinary=ordinary)
-    return f"{words.format(number(round(cost)))} {limit} {effect}".strip()
+    return f"{price} {effect}".strip()
 
 
 def describe_share(connection: Connection, user_id: int, every: timedelta | None) -> str:
