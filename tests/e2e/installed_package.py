@@ -18,6 +18,7 @@ from tests.support.servers.embedded import short_folder
 from tests.support.source import ROOT
 from tests.support.tiers import IS_SOAK
 from tests.support.waiting import wait_until
+from tests.support.workbooks import ods
 
 DOMAIN = "ads-250.example"
 
@@ -60,6 +61,7 @@ def installed(request):
 def test_a_person_opens_a_domain_and_exports_its_ads_with_words(installed):
     program, empty, port = installed / "env/bin/ppcfetch", installed / "empty", free_port()
     empty.mkdir()
+    (installed / "list.ods").write_bytes(ods(Clients=[["Website"], ["ads-3.example"]]))
     place = {"cwd": empty, "env": {"PATH": os.environ["PATH"]}}
     with (installed / "output").open("wb") as out:
         popen = subprocess.Popen([program, "up", f"--port={port}"], stdout=out, stderr=out, **place)
@@ -76,6 +78,12 @@ def test_a_person_opens_a_domain_and_exports_its_ads_with_words(installed):
         wait_until(is_read, describe="all ads are stored, some with words", timeout=300, rest=5)
         downloaded = visitor.client.get(f"/domains/{DOMAIN}/ads.jsonl").text
         run(program, "evidence", re.search(r"AR\d+", downloaded)[0], "evidence.zip", **place)
+        run(program, "import", installed / "list.ods", **place)
+        wait_until(
+            lambda: visitor.client.get("/domains/ads-3.example/ads.jsonl").text.count("\n") == 3,
+            describe="the imported domain's ads are stored",
+            rest=5,
+        )
     finally:
         visitor.close()
         code = up.stop()
