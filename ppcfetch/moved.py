@@ -445,6 +445,7 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
     "web.pictures": "web.pages.pictures",
     "web.rendering.charts": _now_in("ppcfetch.retired.sparkline", "Sparkline", "sparkline"),
     "web.rendering.costs": _now_in("ppcfetch.retired.list_pages", "cost_of_list"),
+    "web.rendering.shortcuts": "ppcfetch.retired.jinja",
     "web.reports": {
         **_now_in("web.reports.views", "compose", "preview", "share", "revoke"),
         "show": "web.reports.secret_links",

@@ -40,7 +40,6 @@ from web.rendering.formatting import (
     video_address,
 )
 from web.rendering.next_check import next_check, next_check_of_list, next_check_of_page
-from web.rendering.shortcuts import QuickEnvironment
 
 ARCHIVE = _("Google’s public ad archive")
 EMULATOR = _("an emulator of Google’s public ad archive")
@@ -49,7 +48,6 @@ THEMES = frozenset({"light", "dark"})
 
 def install(app: Flask) -> None:
     """Add the catalogue of sentences and the functions for numbers, times, names and links."""
-    app.jinja_environment = QuickEnvironment
     app.jinja_env.trim_blocks = True
     app.jinja_env.undefined = StrictUndefined
     app.jinja_env.add_extension("jinja2.ext.i18n")

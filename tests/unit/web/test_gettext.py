@@ -1,13 +1,11 @@
-"""The quicker environment renders what Jinja's own does."""
+"""The site's `gettext` renders what Jinja's own does."""
 
 import pytest
 from flask import Flask
-from jinja2 import Environment, pass_context
+from jinja2 import Environment
 
 from ppcfetch.words import CATALOGUED
 from web.rendering import template_globals
-
-FUNCTIONS = {"joined": lambda *some, by="": by.join(some), "seen": pass_context(lambda c: c["y"])}
 
 
 @pytest.mark.parametrize(
@@ -16,17 +14,14 @@ FUNCTIONS = {"joined": lambda *some, by="": by.join(some), "seen": pass_context(
         '{{ _("<b>100%%</b>") }}',
         '{{ _("<b>%(name)s</b>", name=text) }}',
         "{% trans name=text %}<b>{{ name }}</b> 5%{% endtrans %}",
-        '{% for x in "ab" %}{% set y = x %}{{ joined(y, text, by="&") }}{{ seen() }}{% endfor %}',
     ],
 )
-def test_sentences_and_calls_give_the_same_html(source):
+def test_sentences_give_the_same_html(source):
     template_globals.install(app := Flask(__name__))
     usual = Environment(autoescape=True, extensions=["jinja2.ext.i18n"])
     usual.install_gettext_translations(CATALOGUED, newstyle=True)
 
-    ours, theirs = (
-        one.from_string(source).render(text="<i>%s", **FUNCTIONS) for one in (app.jinja_env, usual)
-    )
+    ours, theirs = (one.from_string(source).render(text="<i>%s") for one in (app.jinja_env, usual))
 
     assert ours == theirs
     assert "<i>" not in ours
