@@ -57,6 +57,10 @@ class Ad:
     preview: Preview
 
 
+WHOLE_SHARE = 0.75
+"""A list with a smaller share of the expected ads has ended early."""
+
+
 @dataclass(frozen=True, slots=True)
 class TotalRange:
     """How many ads the archive says there are: exact below 100, otherwise rounded."""

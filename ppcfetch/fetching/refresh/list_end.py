@@ -8,8 +8,10 @@ proves no takedown while the total stands. A break in the last quarter of a list
 from datetime import timedelta
 from enum import Enum, auto
 
-from ppcfetch.activity.thresholds import SETTLED, WHOLE_SHARE
+from ppcfetch.archive.ad import WHOLE_SHARE
 from ppcfetch.fetching.refresh.fetch import has_shrunk
+
+_BELIEVED_AFTER = timedelta(days=14)
 
 
 class ListEnd(Enum):
@@ -37,4 +39,4 @@ def judge_list_end(
         return ListEnd.ORDINARY
     if found >= WHOLE_SHARE * had:
         return ListEnd.STAYS_SHORT if stayed_short else ListEnd.ORDINARY
-    return ListEnd.STAYS_SHORT if broken_for.days >= SETTLED else ListEnd.BROKEN_OFF
+    return ListEnd.STAYS_SHORT if broken_for >= _BELIEVED_AFTER else ListEnd.BROKEN_OFF
