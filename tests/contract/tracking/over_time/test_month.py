@@ -97,4 +97,4 @@ def test_a_large_domain_that_nobody_agrees_to_leaves_most_of_the_free_plan(produ
 
         later = len(site.checks("large.example")) - 1
         assert (site.billed, site.late()) == (20 + later, "")
-        assert later >= 27
+        assert later >= 26, "daily, once the first cursor has been kept for 30 hours"
