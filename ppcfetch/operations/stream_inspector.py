@@ -78,7 +78,8 @@ class RedisInspector:
 
     def overdue_messages(self, pool: Pool, idle: timedelta) -> set[str]:
         """Return the message IDs of the deliveries that `overdue` counts."""
-        return _overdue_messages(self._client, self._keys.stream(pool), GROUP, idle)
+        found = _overdue_messages(self._client, self._keys.stream(pool), GROUP, idle)
+        return {message_id.decode() for message_id in found}
 
     def counted(self, beginning: str) -> int:
         """Return how often all processes have counted events whose names begin like this."""
@@ -180,7 +181,7 @@ def overdue(client: Redis, stream: str, group: str, idle: timedelta) -> int:
     return len(_overdue_messages(client, stream, group, idle))
 
 
-def _overdue_messages(client: Redis, stream: str, group: str, idle: timedelta) -> set[str]:
+def _overdue_messages(client: Redis, stream: str, group: str, idle: timedelta) -> set[bytes]:
     milliseconds = round(idle / timedelta(milliseconds=1))
     with translated():
         try:
@@ -191,4 +192,4 @@ def _overdue_messages(client: Redis, stream: str, group: str, idle: timedelta) -
             if any(words in str(exc) for words in ABSENT):
                 return set()
             raise
-    return {client.get_encoder().decode(row["message_id"], force=True) for row in rows}
+    return {row["message_id"] for row in rows}
