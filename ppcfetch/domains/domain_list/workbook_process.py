@@ -86,8 +86,9 @@ def _exit_code(error: BaseException) -> int:
     if isinstance(error, calamine.PasswordError):
         return LOCKED
     # The other subclasses of CalamineError mean that we have called the library wrongly.
-    damage = {calamine.CalamineError, calamine.XmlError, calamine.ZipError, OSError, EOFError}
-    damage |= {calamine.WorksheetNotFound, BadZipFile, zlib.error, ET.ParseError}
+    damage: set[type] = {BadZipFile, zlib.error, ET.ParseError, OSError, EOFError}
+    damage |= {calamine.CalamineError, calamine.XmlError, calamine.ZipError}
+    damage.add(calamine.WorksheetNotFound)
     if type(error) not in damage and type(error).__name__ != "PanicException":
         raise error
     sys.stderr.write(str(error))
