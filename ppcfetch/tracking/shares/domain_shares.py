@@ -8,6 +8,7 @@ divided anew at each sweep, so no domain has an account: a part only sets an int
 from bisect import bisect_left
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field, replace
+from functools import cached_property
 from math import inf, sqrt
 
 from ppcfetch.tracking.shares.share import MEAN_SPREAD, divide, round_stretch
@@ -43,8 +44,13 @@ class Demand:
         """Return the searches of so many days at the chosen interval."""
         return self.checks_a_day * self.cost * days
 
+    def weekly_need(self, days: float) -> float:
+        """Return the searches of so many days at one check a week, or one search for each name."""
+        checks = max(self.checks_a_day * self.interval_days, 1)
+        return min(self.need(days), checks * self.cost * days / _WEEK_DAYS)
 
-@dataclass(frozen=True, slots=True)
+
+@dataclass(frozen=True)
 class DomainShares:
     """A person's demands by domain, and the person's `searches` for the coming `days`."""
 
@@ -58,17 +64,17 @@ class DomainShares:
     has_agreed: bool = False
     """Whether an agreed first check has drawn on this period. `weekly` checks then come first."""
 
-    @property
+    @cached_property
     def renewed(self) -> "DomainShares":
         """The same demands at the start of a period."""
         searches = max(self.whole, self.searches)
         return replace(self, searches=searches, days=PERIOD_DAYS, has_agreed=False)
 
-    @property
-    def weekly(self) -> dict[str, float]:
+    @cached_property
+    def weekly(self) -> Mapping[str, float]:
         """The searches for a weekly check of each of the person's own and clients' domains."""
         return {
-            name: min(demand.need(self.days), demand.cost * self.days / _WEEK_DAYS)
+            name: demand.weekly_need(self.days)
             for name, demand in self.demands.items()
             if demand.is_own
         }

@@ -127,10 +127,10 @@ def read_outlook(
 ) -> Outlook | None:
     """Return a person's outlook, as if the person watched some more domains too.
 
-    Return None without a provider, or without any watch. `every` is the interval of watches.
+    Return None without a known plan, or without any watch. `every` is the interval of watches.
     """
     pace = read_pace(connection, is_automatic=True)
-    if (quota := pace.quota) is None:
+    if (quota := pace.quota) is None or quota.ends_at is None:
         return None
     demands = read_domain_demands(connection, every, quota)
     own = demands.setdefault(user_id, {})

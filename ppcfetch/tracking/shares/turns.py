@@ -54,7 +54,8 @@ class Turns:
     ) -> Due | None:
         """Return the cheapest agreed first check that fits into `shares`, unless one is under way.
 
-        The others that fit keep their cursors and their searches until their turn.
+        The others that fit keep their cursors and their searches until their turn. A check does
+        not wait until it fits into today's allowance, since repeated checks keep using that.
         """
         started, is_free = None, not self._under_way.has_first_check
         stopped = {due.domain.name: (due, due.stopped) for due in agreed if due.stopped}
@@ -63,8 +64,8 @@ class Turns:
         for name in sorted(rests, key=lambda name: (rests[name], name)):
             if rests[name].now > min(rooms[name], room.per_day or inf):
                 continue
-            most = min(rooms[name] - self._under_way.searches, room.left_today)
-            if is_free and rests[name].now <= most:
+            most = min(rooms[name] - self._under_way.searches, room.per_day or inf)
+            if is_free and room.left_today and rests[name].now <= most:
                 started = continue_within(*stopped[name], sizes[name], rests[name].now, most=most)
                 is_free = False
             if not is_free:

@@ -93,8 +93,8 @@ def describe_watch_cost(
 
 
 def describe_share(connection: Connection, user_id: int, every: timedelta | None) -> str:
-    """Return the limit of a person's watches as a sentence; empty without a provider."""
-    if (quota := read_quota(connection)) is None:
+    """Return the limit of a person's watches as a sentence; empty without a known plan."""
+    if (quota := read_quota(connection)) is None or quota.ends_at is None:
         return ""
     return _LIMIT.format(number(int(_read_share(connection, user_id, every, quota))))
 

@@ -61,6 +61,12 @@ def test_a_first_check_fits_up_to_the_weekly_checks_of_clients_and_a_day_s_allow
     assert (start(50, 50), start(51, 50)) == (Start.NOW, Start.ABOVE_ALLOWANCE)
 
 
+def test_each_name_of_a_brand_alert_keeps_a_weekly_search():
+    demands = {"six names": Demand(6, is_own=True), "client": Demand(4, 2, 0.25, is_own=True)}
+
+    assert DomainShares(demands, 100, days=28, ordinary=20).weekly == {"six names": 24, "client": 8}
+
+
 @pytest.mark.parametrize("seed", range(40))
 def test_any_division_keeps_to_the_share_and_to_the_order_of_costs(seed):
     random = Random(seed)

@@ -139,3 +139,22 @@ def test_a_frozen_order_keeps_to_the_share_and_all_go_on_after_the_thaw(start):
     assert not site.postgres.run("SELECT FROM jobs WHERE searches > greatest(max_searches, 3)")
     assert all(len(gaps) > 1 for gaps in gaps_since(site, thaw).values())
     assert set(site.states().values()) == {"done"}
+
+
+def test_repeated_checks_do_not_keep_a_day_s_allowance_from_an_agreed_first_check(start):
+    site = start("serpapi", ASKS_AT_3 | {"pages_per_day": 13, "schedule_hours": 18}, per_month=1000)
+    watch_brands(site, [(150, 140), (150, 140), (150, 140), (950, 50)])
+    assert "Reading starts now." in question(site)
+
+    site.agree()
+    site.passes(3 * DAY, step=6 * HOUR)
+
+    assert OAK in read_whole(site)
+
+
+def test_a_plan_that_has_not_been_read_is_not_called_too_small(site):
+    watch_brands(site, [(50, 40), (650, 50)])
+    site.postgres.run("DELETE FROM quota")  # as after a change of the key
+    site.postgres.run("INSERT INTO quota (source) VALUES ('serpapi')")
+
+    assert not re.search("larger plan|now 0 a month", question(site))
