@@ -42,7 +42,10 @@ LATE = """
 SELECT domain, since FROM watches, LATERAL (
     SELECT greatest(watches.created_at, coalesce(
         max(finished_at) FILTER (WHERE state = 'done'),
-        max(finished_at) FILTER (WHERE needs_consent AND found > 0)
+        -- A check that is being continued has no end, but its earlier job has.
+        max(coalesce(finished_at, (
+            SELECT max(jobs.finished_at) FROM jobs WHERE fetch_id = fetches.id
+        ))) FILTER (WHERE (needs_consent OR state = 'active') AND found > 0)
     )) AS since
     FROM fetches WHERE fetches.domain = watches.domain
 ) last
