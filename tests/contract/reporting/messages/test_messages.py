@@ -54,7 +54,7 @@ def test_the_weekly_message_has_the_right_three_names(reader: Reader, box: Mailb
 
     (mail,) = box.mails
     text, html = body(mail), body(mail, "html")
-    names = ["Summit <b>Resale, has run 14", "Reisen AG, has run 1", "Gearfinder & Co has shown no"]
+    names = ["Summit <b>Resale, has run 14", "Reisen AG, has run 1", "Gearfinder & Co was last"]
     assert mail["Subject"].startswith("A new advertiser, Summit <b>Resale, has run 14 ads for blue")
     assert mail["Subject"].endswith(", plus 2 more updates")
     assert [text.count(name) for name in names] == [1, 1, 1]

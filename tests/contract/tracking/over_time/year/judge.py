@@ -29,11 +29,11 @@ WORDS = {
 }
 _NEW_WORDING = "has a new message:|added a variant:|was first seen using|changed “.*” to"
 _ARRIVAL = (
-    r"New advertiser|Advertiser is back|Somebody else(?!.* has (?:\d|shown))"
+    r"New advertiser|Advertiser is back|Somebody else(?!.* (?:has (?:\d|shown)|was last seen with))"
     r"|(?=.*(?:began to run \d+ ads? for|again, after))"
 )
 _WARNING = re.compile(
-    r".*?(?:Takedown|had ads removed):|Somebody else(?!.* has shown no).*?"
+    r".*?(?:Takedown|had ads removed):|Somebody else(?!.* was last seen with).*?"
     rf"(?P<other>{'|'.join(ADVERTISERS.values())})(?:,| has \d)"
 )
 _FINDING = re.compile(
@@ -224,7 +224,7 @@ def _warnings(model, who, moment):
 def _is_warning(sentence):
     return bool(
         re.search(
-            "Somebody else(?!.* has shown no)|Takedown:|ads removed:|Brand used| (?:uses|has) “",
+            "Somebody else(?!.* was last seen)|Takedown:|ads removed:|Brand used| (?:uses|has) “",
             sentence,
         )
     )
