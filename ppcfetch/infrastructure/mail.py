@@ -61,12 +61,14 @@ _UNKNOWN_USER = re.compile(
 _THEIR_FAULT = re.compile(
     r"\A... #?[45]\.(?:1\.(?:[1236]|10)|2\.[12])\b|\A550 5\.4\.1 recipient|unroute?able address"
     r"|(?:no such|unknown|invalid) (?:person|mailbox|recipient)"
+    r"|(?:mailbox|recipient|user) (?:is )?over ?quota|mailbox quota"
     r"|(?:mailbox|recipient) (?:is )?(?:full|busy|unavailable|disabled|not found|does not exist)",
     re.IGNORECASE,
 )
 """The status codes and the usual words for a wrong address, and for a closed or full mailbox."""
 _OUR_ACCOUNT = re.compile(
-    r"\A554 access denied|account|sending|quota|credits|(?<!size )limit|(?:not |un)authori[sz]ed",
+    r"\A554 access denied|your account|sending|quota|credits|(?<!size )limit"
+    r"|(?:not |un)authori[sz]ed",
     re.IGNORECASE,
 )
 """These words mean our account at a mail service, unless the reply blames the recipient."""

@@ -85,6 +85,8 @@ def test_mail_arrives_as_written_and_encrypted_if_possible(way: dict[str, Any]) 
         ("550 5.1.1 <sender@shop.example> is unknown here", MessageRefused),
         ("452 4.2.2 The account that you tried to reach is over quota", MailboxUnavailable),
         ("550 5.7.1 <accounts@shop.example>: Rejected by policy", UnexplainedRefusal),
+        ("550 This account has been disabled", UnexplainedRefusal),
+        ("552 User is over quota", MessageRefused),
     ],
 )
 def test_only_a_final_refusal_is_final(refusal: str, error: type[Exception]) -> None:
