@@ -254,7 +254,8 @@ def _in_figures(report: CompetitorReport, facts: Mapping[DomainName, ShownFacts]
     if early := report.early_counts.get(client):
         ads = plural(early.ads, "{} running ad", "{} running ads")
         ads = ads if early.is_exact else _("at least {}").format(ads)
-        return Clause((_("Your site had {} on {}.").format(ads, format_day(early.day)),))
+        sentence = _("Your site had {} on {}.").format(ads, format_day(early.day))
+        return Clause((f"{sentence} {source}",))
     own = facts.get(client)
     if own is None or not own.figure:
         return Clause((_("There are no figures for your site in this period."),))

@@ -42,8 +42,8 @@ def count_of(site):
     return site.site.services.catalogue.read(read_early_counts, [domain]).get(domain)
 
 
-def watch_list(site, *rivals):
-    site.shops[CLIENT] = [Account(40, 10)]
+def watch_list(site, *rivals, client_ads=40):
+    site.shops[CLIENT] = [Account(client_ads, 10)]
     body = {"name": "Shops", "domains": [CLIENT], "rivals": rivals, "watch": True}
     key = {"Authorization": f"Bearer {site.ada.key}"}
     made = site.ada.browser.post("/api/v1/lists", json=body, headers=key)
@@ -101,6 +101,15 @@ def test_pages_and_reports_keep_the_count_and_its_day_through_checks_of_the_newe
     assert "no figures for shop" not in read(site.ada, link, "//body")
     assert site.ada.get(f"/api/v1/domains/{SHOP}").json["running_ads"] is None
     assert site.postgres.run("SELECT domain FROM domain_activity") == [(CLIENT,)]
+
+
+def test_a_report_that_opens_with_the_clients_early_count_names_its_source(site):
+    path = watch_list(site, SHOP, client_ads=850)
+
+    link = link_of(site.ada.browser, site.ada.get(f"{path}/report"))
+
+    opening = "Your site had 10 running ads on 1 Nov 2026. Our source is Google’s public archive."
+    assert opening in read(site.ada, link, "//body")
 
 
 def test_the_upgrade_counts_a_check_that_an_earlier_release_has_stopped(site):
