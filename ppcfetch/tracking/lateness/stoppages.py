@@ -11,6 +11,8 @@ from ppcfetch.words import _, moment
 
 _HOLDS = frozenset({Hold.KEY, Hold.USED_UP, Hold.SHARE_USED})
 """The other holds of a plan pass within the hour."""
+_LAST_DAYS = 4
+"""Of a period. A share that runs out by then was spent as planned; a late watch is still told."""
 
 _STATE = planned_once("""
 SELECT EXISTS (
@@ -33,7 +35,9 @@ ORDER BY id = :user DESC, id LIMIT 3
 def why_checks_stopped(connection: Connection, *, is_automatic: bool = True) -> str:
     """Return a sentence about a refused key, a used-up plan or a block, or an empty string."""
     pace = read_pace(connection, is_automatic=is_automatic)
-    return pace.sentence if pace.block or pace.hold in _HOLDS else ""
+    is_near_renewal = pace.quota is not None and pace.quota.days_left <= _LAST_DAYS
+    is_planned = pace.hold is Hold.SHARE_USED and is_near_renewal
+    return pace.sentence if pace.block or (pace.hold in _HOLDS and not is_planned) else ""
 
 
 def read_stoppages(

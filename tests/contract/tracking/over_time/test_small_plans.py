@@ -158,3 +158,14 @@ def test_a_plan_that_has_not_been_read_is_not_called_too_small(site):
     site.postgres.run("INSERT INTO quota (source) VALUES ('serpapi')")
 
     assert not re.search("larger plan|now 0 a month", question(site))
+
+
+@pytest.mark.parametrize(("days_left", "is_told"), [(3, False), (5, True)])
+def test_a_share_that_runs_out_just_before_the_renewal_is_no_stoppage(site, days_left, is_told):
+    site.watch([YEW])
+    spent = "UPDATE quota SET automatic = 32, ends_at = now() + :left"
+
+    site.postgres.run(spent, left=days_left * DAY)
+
+    inbox = site.ada.get("/").text
+    assert ("Checks have stopped" in inbox, "a larger plan would help" in inbox) == (is_told,) * 2
