@@ -5,13 +5,14 @@ from typing import Any
 
 from sqlalchemy import Connection, Row, text
 
+from ppcfetch.archive.ad import WHOLE_SHARE
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import FetchState
 from ppcfetch.fetching.refresh.postgres.spending import PAYER_LIMITS
-from ppcfetch.words import _
+from ppcfetch.words import _, number
 
 _LATEST_CHECKS = text("""
-SELECT asked.domain, checked_at, latest.state, latest.needs_consent,
+SELECT asked.domain, checked_at, ads, total_lower, latest.state, latest.needs_consent,
     (SELECT wait_reason FROM jobs WHERE id = latest.job_id AND due_at > now()) AS wait_reason
 FROM unnest(CAST(:domains AS text[])) AS asked (domain)
 LEFT JOIN domains USING (domain)
@@ -31,6 +32,12 @@ def read_missing_chart_reasons(
 
 
 def _explain(check: Row[Any]) -> str:
+    if check.checked_at and check.ads < WHOLE_SHARE * (check.total_lower or 0):
+        words = _(
+            "The archive has listed only {} of at least {} ads. The chart follows once a check"
+            " gets the rest."
+        )
+        return words.format(number(check.ads), number(check.total_lower))
     if check.checked_at:
         return _("Its check is complete. The chart follows once a worker has counted the ads.")
     if check.state is None:

@@ -41,6 +41,7 @@ def estimate_first_check(size: Size, stopped: Fetch) -> Rest:
     After a pause, a price allows for all pages again, but only the running ads move to the top.
     """
     rest, regular = estimate_rest(size, stopped), estimate_regular_check(size, WalkScope())
+    regular += regular > 1  # A check of several pages ends by reading the top again.
     unread = estimate_rest(size, replace(stopped, finished_at=None))
     has_paused = stopped.finished_at is not None and size.now - stopped.finished_at > SAME_TOP
     return Rest(min(rest, unread + regular * has_paused), unread + stopped.pages, regular)

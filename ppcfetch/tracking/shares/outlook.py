@@ -58,8 +58,8 @@ class Outlook:
         }
         sentences = [self._say(start, _name(groups[start])) for start in _STARTS if groups[start]]
         if groups[Start.NOW]:
-            starting = _("Reading {} starts now.").format(_name(groups[Start.NOW]))
-            sentences.insert(0, starting if sentences else _("Reading starts now."))
+            starting = _("Reading {} can start now.").format(_name(groups[Start.NOW]))
+            sentences.insert(0, starting if sentences else _("Reading can start now."))
             sentences += [] if is_brief else self._describe_intervals(after)
         return " ".join(sentences)
 
@@ -170,7 +170,10 @@ def read_waiting_reasons(
 
 def _intervals(shares: DomainShares) -> dict[str, float]:
     factors = shares.stretch_by_domain()
-    return {name: demand.interval_days * factors[name] for name, demand in shares.demands.items()}
+    return {
+        name: demand.interval_days * (factors[name] * MEAN_SPREAD if factors[name] > 1 else 1)
+        for name, demand in shares.demands.items()
+    }
 
 
 def _describe_range(intervals: Collection[float]) -> str:

@@ -15,7 +15,7 @@ YEW, ASH, ELM, OAK, TEAK = NAMES = [
 BRANDS = [(330, 40), (900, 110), (1800, 220), (4990, 600), (7990, 960)]
 """The ads of a year, and those that run. The last two are too large for a look-up."""
 DEAR_BRANDS = [(330, 40), (500, 110), (1000, 450), (2000, 1050), (3500, 2250)]
-"""Their short checks cost about 1, 2, 6, 12 and 24 searches."""
+"""Their short checks cost about 1, 3, 6, 12 and 24 searches."""
 
 
 def watch_brands(site, brands):

@@ -46,7 +46,9 @@ def test_five_real_brands_are_read_whole_after_an_agreement_on_the_next_morning(
     site = start(per_month=250, renews_on=RENEWAL)
     watch_brands(site, BRANDS)
     site.passes(DAY, step=8 * HOUR)
-    assert re.search(r"Agree to all Reading starts now\. .* renews on 1 Dec 2026", question(site))
+    assert re.search(
+        r"Agree to all Reading can start now\. .* renews on 1 Dec 2026", question(site)
+    )
 
     site.agree()
     site.passes(6 * HOUR)
@@ -64,7 +66,7 @@ def test_the_form_says_what_starts_now_what_after_the_renewal_and_what_never(sit
     site.agree()
     site.passes(2 * HOUR)
 
-    assert f"Reading {ELM} starts now." in together
+    assert f"Reading {ELM} can start now." in together
     assert re.search(f"{ASH} does not fit [^.]* until the plan renews on 1 Dec 2026", together)
     assert f"Not even a whole month’s share is enough for the rest of {OAK}." in together
     assert read_whole(site) == [YEW, ELM]
@@ -144,7 +146,7 @@ def test_a_frozen_order_keeps_to_the_share_and_all_go_on_after_the_thaw(start):
 def test_repeated_checks_do_not_keep_a_day_s_allowance_from_an_agreed_first_check(start):
     site = start("serpapi", ASKS_AT_3 | {"pages_per_day": 13, "schedule_hours": 18}, per_month=1000)
     watch_brands(site, [(150, 140), (150, 140), (150, 140), (950, 50)])
-    assert "Reading starts now." in question(site)
+    assert "Reading can start now." in question(site)
 
     site.agree()
     site.passes(3 * DAY, step=6 * HOUR)
@@ -169,3 +171,12 @@ def test_a_share_that_runs_out_just_before_the_renewal_is_no_stoppage(site, days
 
     inbox = site.ada.get("/").text
     assert ("Checks have stopped" in inbox, "a larger plan would help" in inbox) == (is_told,) * 2
+
+
+def test_a_first_list_far_below_its_total_is_the_reason_for_a_missing_chart(site):
+    path = watch_brands(site, [(50, 40), (60, 40)])
+
+    site.postgres.run("UPDATE domains SET total_lower = 80, total_upper = 80")
+    site.postgres.run("DELETE FROM domain_activity")
+
+    assert re.findall(r"listed only (\d+) of at least 80 ads", site.ada.get(path).text) == ["50"]
