@@ -20,11 +20,11 @@ FETCHES = "ppcfetch/fetching/refresh/postgres/fetches.py"
 COMMITTED = "self._engine.begin() as connection:\n            row, joined"
 NOT_COMMITTED = "self._engine.connect() as connection:\n            row, joined"
 RECEIVER = "workers/receiver.py"
-RECOVER = "return self._recover(free) or "
+RECOVER = "self._recover(free) or self._await_interrupted(free)"
 
 SABOTAGES = (
     (MATRIX, Mutant("", KINDS, CHECKPOINT, "SET pages", "after/pages.write_page:plain:2:kill")),
-    (MATRIX, Mutant("", RECEIVER, RECOVER, "return ", "after/jobs.take_lease:plain:1:kill")),
+    (MATRIX, Mutant("", RECEIVER, RECOVER, "()", "after/jobs.take_lease:plain:1:kill")),
     (CHAOS, Mutant("", KINDS, CHECKPOINT, "SET pages", r"^\d+ lost, [1-9]\d* doubled$")),
     (CHAOS, Mutant("", FETCHES, COMMITTED, NOT_COMMITTED, r"^[1-9]\d* lost, 0 doubled$")),
 )

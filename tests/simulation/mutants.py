@@ -664,7 +664,7 @@ ppcfetch/cli/database.py
 + pass
 ppcfetch/tracking/lateness/stoppages.py
 * the inbox says why checks have stopped (contract/web/test_stoppages.py)
-- if pace.block or pace.hold in _HOLDS else
+- if pace.block or (pace.hold in _HOLDS and not is_planned) else
 + if pace.block else
 ppcfetch/reporting/messages/delivery.py
 * a dead mail server is noted (contract/reporting/messages/test_stoppages.py)
