@@ -61,7 +61,7 @@ newest: .venv/dev.stamp $(NEWEST_PYTHON) ## run make test on the newest Python a
 	@$(UV) venv --clear --seed .venv/newest \
 		--python $(if $(NEWEST_PYTHON),$(NEWEST_PYTHON:.stamp=/bin),$(BIN))/python
 	@$(UV) pip install --python .venv/newest --upgrade --editable '.[local]' --group install --group dev
-	@$(MAKE) test BIN=.venv/newest/bin
+	@$(MAKE) test BIN=.venv/newest/bin MAKEOVERRIDES=
 
 proof: $(PROOF_NEEDS) ## run the long tests: crashes, chaos, deployments, sabotage, Debian's Redis
 	@$(PYTEST) $(PARALLEL) -m "proof or hypothesis" --hypothesis-profile thorough
