@@ -807,7 +807,7 @@ ppcfetch/fetching/refresh/postgres/ends.py
 - greatest(domains.agreed_ads, CASE
 + greatest(0, CASE
 ppcfetch/tracking/shares/fitting.py
-* watches: a stopped check is no worse than none (contract/tracking/over_time/test_random_spending.py)
+* watches: a stopped check is no worse than none (contract/tracking/over_time/test_watches.py)
 - if due.may_continue and (continued := _fit_rest(due, stopped, size, reach, room=room)):
 + if due.may_continue and ((continued := _fit_rest(due, stopped, size, reach, room=room)) or True):
 * watches: waiting costs one search a check (contract/tracking/over_time/test_large_domains.py)
