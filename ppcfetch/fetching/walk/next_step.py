@@ -190,7 +190,9 @@ def _after_old_cursor_failed(at: Position, error: Failure) -> _Step:
     An unreadable answer is billed, so the cursor is given up at the second one, without a probe.
     """
     if isinstance(error, Permanent) and not has_doubted_reply(at.job):
-        return AskAgain(ArchiveUnavailable(str(error), reason=WaitReason.UNREADABLE))
+        # The same text twice in a row ends a job, and the top deserves its own repeat.
+        message = f"{error}, at the page where the check had stopped"
+        return AskAgain(ArchiveUnavailable(message, reason=WaitReason.UNREADABLE))
     if isinstance(error, Permanent) or at.job.wait_reason is WaitReason.TOP_ANSWERS:
         return StartFromTop(at.checkpoint.restart())
     is_first_failure = not at.job.error  # An open breaker counts no attempts.

@@ -21,6 +21,7 @@ from ppcfetch.fetching.walk.next_step import (
     Store,
     decide_next_step,
 )
+from ppcfetch.queue.outcome import Dead, RetryLater, decide
 from tests.support.builders import NOON, a_job, a_page, an_ad
 
 TOP, LATER = Checkpoint(), Checkpoint(cursor="b", lap_pages=1, newest=NOON, leaves_top=True)
@@ -128,3 +129,19 @@ def test_a_cursor_that_has_brought_ads_is_not_doubted_at_its_repeat(checkpoint):
     repeat = decide_next_step(at(checkpoint), NO_CURSOR).checkpoint
 
     assert describe(decide_next_step(at(repeat, 1), DOWN)) == "again"
+
+
+def test_an_unreadable_top_gets_its_own_repeat_after_an_unreadable_cursor():
+    def outcome_of(checkpoint, job):
+        step = decide_next_step(Position(job, checkpoint), UNREADABLE)
+        if isinstance(step, StartFromTop):
+            return outcome_of(step.checkpoint, job)
+        return decide(step.error, job, max_attempts=5, jitter=0)
+
+    job = at(OLD).job
+    for attempts in (1, 2):
+        retry = outcome_of(OLD, job)
+        assert isinstance(retry, RetryLater)
+        job = replace(job, attempts=attempts, error=retry.error, wait_reason=retry.reason)
+
+    assert outcome_of(OLD, job) == Dead("odd")
