@@ -23,7 +23,13 @@ SELECT user_id, agreed.domain,
     CASE WHEN NOT fetches.needs_consent THEN fetches.state END AS state, fetches.error,
     EXISTS (
         SELECT FROM fetches newer WHERE newer.domain = agreed.domain AND newer.id > agreed.fetch_id
-    ) AS is_replaced
+    ) AS is_replaced,
+    EXISTS (
+        SELECT FROM fetches stopped JOIN jobs read_all ON read_all.id = stopped.job_id
+        WHERE stopped.domain = agreed.domain AND stopped.needs_consent
+            AND read_all.task -> 'confirmed_by' = '[]' AND read_all.payer = CAST(user_id AS text)
+            AND read_all.finished_at > agreed_at
+    ) AS is_stopped_by_watcher
 FROM watch_agreements agreed
 JOIN domains USING (domain)
 LEFT JOIN fetches ON fetches.id = agreed.fetch_id AND asked_by = user_id
@@ -74,10 +80,14 @@ class Attempt:
     error: str | None = None
     is_replaced: bool = False
     """Whether a newer check of the domain has made the begun check's cursor useless."""
+    is_stopped_by_watcher: bool = False
+    """Whether the watcher has chosen "Read all", and has pressed "Stop" since agreeing."""
 
     @property
     def failure(self) -> str:
         """Why the agreement is over, for the watcher; empty while the agreement holds."""
+        if self.is_stopped_by_watcher:
+            return _("You stopped the check that you agreed to.")
         if self.state is None and self.searches_left < self.check.minimum:
             if self.is_replaced:
                 return _(
@@ -111,6 +121,7 @@ def read_attempts(connection: Connection) -> Sequence[Attempt]:
             row.state and FetchState(row.state),
             row.error,
             row.is_replaced,
+            row.is_stopped_by_watcher,
         )
         for row in rows
         if (check := checks.get(row.domain))

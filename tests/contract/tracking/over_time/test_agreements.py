@@ -133,6 +133,38 @@ def test_a_maximum_that_has_risen_agrees_to_nothing(start):
     assert site.agree() == {OAK: estimate}
 
 
+def test_the_watcher_s_stop_holds_until_a_new_agreement(start):
+    site = small_site(start)
+    watch_rival(site, OAK, Account(850, 50))
+    site.agree()
+    site.schedule()
+
+    site.press(OAK)
+    site.ada.post(f"/domains/{OAK}/stop")
+    site.passes(HOUR)
+
+    assert site.billed == 3
+    assert "You stopped the check that you agreed to." in question(site)
+    site.agree()
+    site.passes(HOUR)
+    assert read_whole(site) == [OAK]
+
+
+def test_a_colleague_s_stop_ends_no_agreement(start):
+    site = small_site(start)
+    watch_rival(site, OAK, Account(850, 50))
+    ben = Person(site.site, "ben", operator=False)
+    site.agree()
+    site.schedule()
+
+    site.press(OAK, ben)
+    ben.post(f"/domains/{OAK}/stop")
+    assert site.checks(OAK) == [("full", "partial")]
+    site.passes(HOUR)
+
+    assert read_whole(site) == [OAK]
+
+
 def test_an_outage_ends_no_agreement(start):
     site = small_site(start)
     watch_rival(site, OAK, Account(850, 50))
