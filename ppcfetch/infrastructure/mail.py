@@ -65,8 +65,10 @@ _THEIR_FAULT = re.compile(
     r"|(?:no such|unknown|invalid) (?:person|mailbox|recipient)"
     r"|(?:mailbox|recipient|user) (?:is )?over ?quota|mailbox quota"
     r"|(?:mailbox(?: for user)?|recipient) (?:is )?(?:full|busy|disabled)"
-    r"|(?:mailbox|recipient|\b(?:user|account))"
-    r" +(?:(?:is |was )?not found|does(?: not|n't) exist)",
+    # In a refusal by policy, or one that speaks of sending, the account may be the site's.
+    r"|(?:mailbox|recipient|\A(?!... 5\.7\.|.*sending).*\b(?:user|account))"
+    r" +(?:(?:is |was )?not found|does(?: not|n't) exist)"
+    r"|\bS2017062302\b",  # Outlook.com's code for an unknown mailbox
     re.IGNORECASE,
 )
 """The status codes and the usual words for a wrong address, and for a closed or full mailbox.
