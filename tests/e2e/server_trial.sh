@@ -187,6 +187,13 @@ truncate -s +600 "$root"/var/lib/redis/ppcfetch/appendonlydir/*.incr.aof
 inside systemctl start redis-server@ppcfetch || fail "Redis does not start"
 inside timeout 200 ppcfetch fetch --wait ads-30.example || fail "nothing is checked"
 
+step "Listing and unlisting that domain"
+visit https://$site/domains >"$work/index.html"
+grep -q /domains/ads-30.example "$work/index.html" || fail "the index lacks the domain"
+inside ppcfetch unlist ads-30.example
+visit https://$site/domains >"$work/index.html"
+! grep -q /domains/ads-30.example "$work/index.html" || fail "the index still has the domain"
+
 step "Looking for a secret link in the logs of nginx"
 for scheme in http https; do
     visit --no-fail -o /dev/null -w "$scheme: %{http_code}\n" $scheme://$site/password/some-secret-word
