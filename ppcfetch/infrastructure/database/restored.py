@@ -80,7 +80,7 @@ class RestoreNotice:
             _("Change passwords, addresses and second factors."),
             _("Delete API keys and subscriptions."),
             _("Revoke links to reports and feeds."),
-            _("Hide names."),
+            _("Hide names, and unlist domains."),
             _("Cancel jobs."),
         )
 

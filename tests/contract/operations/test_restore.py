@@ -21,7 +21,16 @@ from tests.support.source import ROOT
 pytestmark = pytest.mark.proof
 
 OF_0_9_0 = (ROOT / "tests/contract/releases/0.9.0.backup").read_bytes()
-TOPICS = ("accounts", "passwords", "keys", "subscriptions", "links", "Hide names", "sent again")
+TOPICS = (
+    "accounts",
+    "passwords",
+    "keys",
+    "subscriptions",
+    "links",
+    "Hide names",
+    "unlist",
+    "sent again",
+)
 SHOP = "shop.example"
 
 
