@@ -19,10 +19,13 @@ OWN_DATA = {
         WHERE user_id = :user ORDER BY list_id, domain
     """,
     "watch_notices": """
-        SELECT domain, kind, since, running_ads FROM watch_notices
+        SELECT domain, kind, since, running_ads, reason FROM watch_notices
         WHERE user_id = :user ORDER BY domain, kind
     """,
-    "watch_agreements": "SELECT domain FROM watch_agreements WHERE user_id = :user ORDER BY domain",
+    "watch_agreements": """
+        SELECT domain, agreed_at, searches_left FROM watch_agreements
+        WHERE user_id = :user ORDER BY domain
+    """,
     "list_watches": "SELECT * FROM list_watches WHERE user_id = :user ORDER BY list_id",
     "visits": "SELECT * FROM visits WHERE user_id = :user",
     "brand_alerts": "SELECT domain, words, changed_at FROM brand_alerts WHERE user_id = :user",

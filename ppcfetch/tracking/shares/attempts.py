@@ -26,10 +26,11 @@ SELECT user_id, agreed.domain,
     ) AS is_replaced,
     EXISTS (
         SELECT FROM fetches stopped JOIN jobs read_all ON read_all.id = stopped.job_id
-        WHERE stopped.domain = agreed.domain AND stopped.needs_consent
-            AND read_all.task -> 'confirmed_by' = '[]' AND read_all.payer = CAST(user_id AS text)
+        WHERE stopped.domain = agreed.domain AND read_all.payer = CAST(user_id AS text)
             AND read_all.finished_at > agreed_at
-    ) AS is_stopped_by_watcher
+            AND (stopped.needs_consent AND read_all.task -> 'confirmed_by' = '[]'
+                OR stopped.state = 'cancelled' AND read_all.task ? 'confirmed_by')
+    ) AS is_read_all_stopped
 FROM watch_agreements agreed
 JOIN domains USING (domain)
 LEFT JOIN fetches ON fetches.id = agreed.fetch_id AND asked_by = user_id
@@ -80,14 +81,14 @@ class Attempt:
     error: str | None = None
     is_replaced: bool = False
     """Whether a newer check of the domain has made the begun check's cursor useless."""
-    is_stopped_by_watcher: bool = False
-    """Whether the watcher has chosen "Read all", and has pressed "Stop" since agreeing."""
+    is_read_all_stopped: bool = False
+    """Whether the watcher's own "Read all" has been stopped since the agreement."""
 
     @property
     def failure(self) -> str:
         """Why the agreement is over, for the watcher; empty while the agreement holds."""
-        if self.is_stopped_by_watcher:
-            return _("You stopped the check that you agreed to.")
+        if self.state is FetchState.CANCELLED or self.is_read_all_stopped:
+            return _("Somebody stopped the check that you agreed to.")
         if self.state is None and self.searches_left < self.check.minimum:
             if self.is_replaced:
                 return _(
@@ -95,8 +96,6 @@ class Attempt:
                     " That would exceed its maximum."
                 )
             return _("The maximum that you agreed to was not enough.")
-        if self.state is FetchState.CANCELLED:
-            return _("Somebody stopped the check that you agreed to.")
         if self.state in {FetchState.PARTIAL, FetchState.FAILED}:
             error = plain(public_error(self.error or ""), 200).rstrip(".")
             return _("The check that you agreed to failed: {}.").format(error)
@@ -121,7 +120,7 @@ def read_attempts(connection: Connection) -> Sequence[Attempt]:
             row.state and FetchState(row.state),
             row.error,
             row.is_replaced,
-            row.is_stopped_by_watcher,
+            row.is_read_all_stopped,
         )
         for row in rows
         if (check := checks.get(row.domain))

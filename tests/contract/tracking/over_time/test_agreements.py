@@ -133,18 +133,23 @@ def test_a_maximum_that_has_risen_agrees_to_nothing(start):
     assert site.agree() == {OAK: estimate}
 
 
-def test_the_watcher_s_stop_holds_until_a_new_agreement(start):
+@pytest.mark.parametrize("begun_by", ["look-up", "schedule"])
+def test_the_watcher_s_stop_holds_until_a_new_agreement(start, begun_by):
     site = small_site(start)
+    if begun_by == "look-up":
+        site.shops[OAK] = [Account(850, 50)]
+        site.look_up(OAK)
     watch_rival(site, OAK, Account(850, 50))
     site.agree()
-    site.schedule()
+    if begun_by == "schedule":
+        site.schedule()
 
     site.press(OAK)
     site.ada.post(f"/domains/{OAK}/stop")
     site.passes(HOUR)
 
     assert site.billed == 3
-    assert "You stopped the check that you agreed to." in question(site)
+    assert "Somebody stopped the check that you agreed to." in question(site)
     site.agree()
     site.passes(HOUR)
     assert read_whole(site) == [OAK]
@@ -156,6 +161,9 @@ def test_a_colleague_s_stop_ends_no_agreement(start):
     ben = Person(site.site, "ben", operator=False)
     site.agree()
     site.schedule()
+
+    [exported] = site.ada.get("/account/data.json").json["watch_agreements"]
+    assert exported["searches_left"] > 0
 
     site.press(OAK, ben)
     ben.post(f"/domains/{OAK}/stop")
