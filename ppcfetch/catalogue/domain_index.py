@@ -17,11 +17,13 @@ from ppcfetch.activity.running import RunningAds
 from ppcfetch.catalogue.titles import read_advertiser_names
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import is_domain_sql
+from ppcfetch.infrastructure.database.reading import planned_once
 
 _IS_LISTED = f"{is_domain_sql('domain')} AND domain NOT IN (SELECT domain FROM unlisted_domains)"  # noqa: S608 -- our own text
 _MOST_ADS = 2**63 - 1
 
-_BY_RUNNING_ADS = text(f"""
+# Planned for its values, this would read and sort all that is left within a few pages of the end.
+_BY_RUNNING_ADS = planned_once(f"""
 SELECT domain FROM domain_activity counted
 WHERE (-running_ads, domain) > (-CAST(:running AS bigint), :after)
     AND -running_ads <= -CAST(:least AS bigint) AND {_IS_LISTED}

@@ -23,6 +23,7 @@ def pages_of(site, size):
     return {
         "start page": ("/", 12),
         "index by running ads, first page": ("/domains", 50),
+        "index by running ads, a page between": ("/domains?after=3:shop-5.example", 50),
         "index by running ads, last page": (f"/domains?after=0:{idle[-51]}", 50),
         "index by name, first page": ("/domains?by=name", 50),
         "index by name, last page": (f"/domains?by=name&after={names[-51]}", 50),
