@@ -2,8 +2,13 @@
 
 Buffers are PostgreSQL's own counts for our tables and their indexes, including what the planner
 reads. Each request finds the caches of the application empty.
+
+The larger site has busier domains and longer lists. So for the start page, that site unlists the
+domains that would displace those of the smaller site. For the index and the sitemap, the smaller
+site's buffers are scaled to the same number of listed domains.
 """
 
+import re
 from collections import defaultdict
 from contextlib import contextmanager
 from time import perf_counter
@@ -15,6 +20,7 @@ from sqlalchemy import Engine, Pool, event
 from werkzeug.exceptions import NotFound
 
 from tests.bench.used_site.addresses import SHOWS_MORE, WITHOUT_A_MATCH, addresses_on
+from tests.bench.used_site.market import DOMAINS, MARKET
 from tests.support.routes import METRICS
 from tests.support.site import open_test_site
 from web.domain_page.cache import PageCache
@@ -24,6 +30,8 @@ from web.http.visitor import API, cookie_name
 LIMIT, ROUNDS = 1.5, 15
 FEW = 100
 """As many more buffers pass at any ratio: a table of 30 rows has one page and a flat index."""
+LISTS_OF_DOMAINS = {"pages.domain_index", "pages.sitemap", "pages.sitemap_file"}
+ON_START_PAGE = 6
 
 _BUFFERS = """
 SELECT relname, heap_blks_hit + heap_blks_read + coalesce(idx_blks_hit + idx_blks_read, 0)
@@ -32,6 +40,14 @@ FROM pg_statio_user_tables
 """
 _LOGO = "INSERT INTO logos VALUES (1, '00000000-0000-0000-0000-000000000001', 'RIFF')"
 _STYLE = "INSERT INTO report_styles VALUES (decode(repeat('ab', 32), 'hex'), 'body {}')"
+_UNLIST_BUSIER = """
+INSERT INTO unlisted_domains
+SELECT domain FROM domain_activity
+WHERE domain <> ALL(:first_market) AND running_ads >= (
+    SELECT running_ads FROM domain_activity WHERE domain = ANY(:first_market)
+    ORDER BY running_ads DESC OFFSET :shown - 1 LIMIT 1
+)
+"""
 
 
 @pytest.fixture(scope="module")
@@ -57,7 +73,7 @@ def listening(target, name, listener):
 
 
 def request(site, address, *, is_signed_in=False):
-    """Send a request as a new browser to a process that remembers nothing; return the status."""
+    """Send a request as a new browser to a process that remembers nothing; return the response."""
     catalogue, browser, headers = site.services.catalogue, site.visitor(), {}
     site.app.extensions["ppcfetch.pages"] = PageCache(catalogue)
     site.app.extensions["ppcfetch.progress"] = SharedProgress(catalogue.state)
@@ -70,7 +86,7 @@ def request(site, address, *, is_signed_in=False):
     elif is_signed_in:
         person = 2 if address.startswith("/ops") else 1
         browser.set_cookie(cookie_name(https=False), f"session-{person}")
-    return browser.get(address, headers=headers).status_code
+    return browser.get(address, headers=headers)
 
 
 def report_statistics(connection, _record):
@@ -81,11 +97,11 @@ def report_statistics(connection, _record):
 
 
 def buffers_of(site, address, *, is_signed_in):
-    """Return the status of a request, and its buffers by table."""
+    """Return the response to a request, and its buffers by table."""
     before = dict(site.run(_BUFFERS))
     with listening(Pool, "checkin", report_statistics):
-        status = request(site, address, is_signed_in=is_signed_in)
-    return status, {table: count - before[table] for table, count in site.run(_BUFFERS)}
+        response = request(site, address, is_signed_in=is_signed_in)
+    return response, {table: count - before[table] for table, count in site.run(_BUFFERS)}
 
 
 def rule_of(site, address):
@@ -93,6 +109,25 @@ def rule_of(site, address):
         return site.app.url_map.bind("localhost").match(urlsplit(address).path, return_rule=True)[0]
     except NotFound:
         return None
+
+
+def domains_in(response):
+    """Return the domains that a page or a sitemap links, in their order."""
+    return list(dict.fromkeys(re.findall(r"/domains/([\w.-]+)", response.text)))
+
+
+def comparable_addresses(sites):
+    """Yield all addresses. The start page's come last, once both sites show the same on it."""
+    addresses = addresses_on(sites[0])
+    start_pages = [address for address in addresses if urlsplit(address).path == "/"]
+    yield from (address for address in addresses if address not in start_pages)
+    with listening(Pool, "checkin", report_statistics):
+        sites[1].run(_UNLIST_BUSIER, first_market=DOMAINS[:MARKET], shown=ON_START_PAGE)
+        sites[1].run("ANALYZE unlisted_domains")
+        for site in sites:
+            stored = [domain for domain in domains_in(request(site, "/")) if domain in DOMAINS]
+            assert stored[:ON_START_PAGE] == DOMAINS[:ON_START_PAGE]
+    yield from start_pages
 
 
 def test_every_route_has_an_address(sites):
@@ -105,15 +140,18 @@ def test_every_route_has_an_address(sites):
 
 def test_buffers_at_ten_times_the_data(sites):
     rows, statuses = [], defaultdict(set)
-    for address in addresses_on(sites[0]):
+    for address in comparable_addresses(sites):
+        rule = rule_of(sites[0], address)
         for is_signed_in in (False, True):
-            (status, few), (same, many) = (
+            (smaller, few), (larger, many) = (
                 buffers_of(site, address, is_signed_in=is_signed_in) for site in sites
             )
-            assert status == same < 500, address
-            statuses[str(rule_of(sites[0], address))].add(status)
+            assert smaller.status_code == larger.status_code < 500, address
+            statuses[str(rule)].add(smaller.status_code)
             table = max(many, key=lambda name: many[name] - few[name])
             few, many = sum(few.values()), sum(many.values())
+            if rule and rule.endpoint in LISTS_OF_DOMAINS and domains_in(smaller):
+                few = round(few * len(domains_in(larger)) / len(domains_in(smaller)))
             rows.append((many / max(few, 1), few, many, table, is_signed_in, address))
 
     rows.sort(reverse=True)
@@ -138,7 +176,7 @@ def database_seconds(site, address):
         listening(Engine, "before_cursor_execute", lambda *_: marks.append(-perf_counter())),
         listening(Engine, "after_cursor_execute", lambda *_: marks.append(perf_counter())),
     ):
-        assert request(site, address) == 200
+        assert request(site, address).status_code == 200
     return sum(marks)
 
 

@@ -15,7 +15,6 @@ _COMMON = ("delivery", '"free delivery"')
 _IN_EVERY_AD = "example"
 
 SHOWS_MORE = {
-    "ten times the domains": ["/sitemap.xml"],
     "an advertiser of ten times the domains": [
         f"{prefix}/advertisers/{MARKETPLACE}" for prefix in ("", "/api/v1")
     ],
@@ -96,6 +95,8 @@ def _with_choices():
     yield from (f"/lists/1/{part}" for part in (f"offers.csv?{period}", "domains.jsonl"))
     yield from (f"/lists/1/report?client={_SMALL}&{period}", f"/api/v1/news?since={day}")
     yield from (f"/brands/{_LARGE}?review=other", f"/compare?domains={'+'.join(DOMAINS[:4])}")
+    yield from ("/domains?after=50:", "/domains?by=name", f"/domains?by=name&after={_MEDIUM}")
+    yield f"/sitemap-after-{_MEDIUM}.xml"
     yield from ("/domains?q=zebrafish", "/domains/larkwod.example", "/nothing/here")
 
 
