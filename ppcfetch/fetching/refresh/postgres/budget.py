@@ -3,6 +3,7 @@
 from sqlalchemy import Connection, text
 
 from ppcfetch.errors import NotAllowedNow
+from ppcfetch.fetching.refresh.postgres.spending import LIMIT_CODES
 from ppcfetch.fetching.refresh.request import TooManyActive
 from ppcfetch.words import _, number, plural
 
@@ -31,12 +32,23 @@ WHERE asked_by = :user AND asked_at > statement_timestamp() - interval '1 day'
 
 # A check that the person has withdrawn from no longer counts here, but its pages count for the day.
 # A promoted check goes on for its list or import, so it counts while it keeps its better place.
+# A check that waits for another payer's limit does not count: the person cannot end that wait.
 _ACTIVE_CHECKS = text("""
-SELECT count(*) FROM fetches
-WHERE state = 'active' AND (asked_by = :user AND reason = 'person' OR promoted_by = :user) AND (
-    EXISTS (SELECT FROM followers WHERE fetch_id = fetches.id AND user_id = :user)
-    OR promoted_by = :user AND (SELECT pool FROM jobs WHERE id = job_id) = 'interactive'
+WITH requested AS (
+    SELECT fetch_id FROM followers WHERE user_id = :user
+), candidates AS (
+    SELECT fetch_id AS id FROM requested
+    UNION
+    SELECT id FROM fetches WHERE promoted_by = :user
 )
+SELECT count(*) FROM candidates JOIN fetches USING (id) JOIN jobs ON jobs.id = job_id
+WHERE fetches.state = 'active'
+    AND (asked_by = :user AND reason = 'person' OR promoted_by = :user OR payer = :payer)
+    AND (fetches.id IN (SELECT fetch_id FROM requested) OR pool = 'interactive')
+    AND (
+        wait_reason = ANY(CAST(:limits AS text[]))
+        AND coalesce(payer, CAST(asked_by AS text)) <> :payer
+    ) IS NOT true
 """)
 
 
@@ -96,7 +108,8 @@ def limit_reached(
         return used
     if at_once is None or user_id is None:
         return None
-    if (active := connection.execute(_ACTIVE_CHECKS, {"user": user_id}).scalar_one()) < at_once:
+    values = {"user": user_id, "payer": str(user_id), "limits": LIMIT_CODES}
+    if (active := connection.execute(_ACTIVE_CHECKS, values).scalar_one()) < at_once:
         return None
     return TooManyActive(
         plural(
