@@ -111,8 +111,10 @@ def _starting(page: DomainPage) -> Bar:
     """Return the bar of a check without a page, whose length nobody knows yet."""
     forecast = page.waiting.forecast
     if forecast is None or forecast.next <= PROMPT:
-        headline = _("Asking the archive.")
-        return Bar(State.STARTING, headline, joined(_("The first ads appear in a moment.")))
+        detail = _("The first ads appear in a moment.")
+        if page.ads:
+            detail = _("Any new ads will be added to those below.")
+        return Bar(State.STARTING, _("Asking the archive."), joined(detail))
     when = _("The check starts in about {}.").format(roughly(forecast.next))
     headline = _("Waiting for its turn at the archive.")
     pace = page.waiting.pace

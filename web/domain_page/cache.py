@@ -15,6 +15,7 @@ from typing import Generic, TypeVar
 
 from flask import current_app
 
+from ppcfetch.catalogue.pages.check import CheckOutcome
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.catalogue.views import DomainPage, DomainQuery
 from ppcfetch.days import archive_day
@@ -24,6 +25,8 @@ MOST_ADS = 15_000
 """In the data of all remembered pages together; an ad takes about two kilobytes."""
 MOST_BYTES = 8 * 2**20
 """Of finished HTML."""
+_MAX_CHECKS = 2_000
+"""In the versions of all remembered outcomes together."""
 _IDS_PER_AD = 25
 """As many bare IDs take the room of one ad."""
 _IDS_PER_OUTLINE = 12
@@ -72,6 +75,7 @@ class PageCache:
         self.tables = VersionedCache[tuple[Wordings, Cards]](MOST_ADS // 2)
         self.html = VersionedCache[bytes](MOST_BYTES)
         self.charts = VersionedCache[str](MOST_BYTES // 4)
+        self.outcomes = VersionedCache[CheckOutcome](_MAX_CHECKS)
         self.inbox_rows = VersionedCache[str](MOST_BYTES // 2)
 
     def page(self, query: DomainQuery, state: DomainPage | None = None) -> DomainPage:

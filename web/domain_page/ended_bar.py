@@ -3,7 +3,7 @@
 from dataclasses import replace
 from datetime import timedelta
 
-from markupsafe import Markup
+from markupsafe import Markup, escape
 
 from ppcfetch.accounts.users import User
 from ppcfetch.catalogue.views import DomainPage
@@ -20,7 +20,7 @@ from ppcfetch.fetching.refresh.fetch import Fetch, FetchState
 from ppcfetch.fetching.refresh.postgres.agreement import Rest
 from ppcfetch.tracking.shares.cost import describe_rest_price
 from ppcfetch.words import _, ago, moment, number
-from web.domain_page.bar import Bar, State, describe_total, joined
+from web.domain_page.bar import NOTHING, Bar, State, describe_total, joined
 from web.domain_page.estimates import pages_of, round_up
 from web.rendering.costs import (
     describe_allowance,
@@ -59,8 +59,13 @@ def asking_bar(page: DomainPage, fetch: Fetch, user: User | None, rest: Rest | N
     return Bar(State.ASKING, headline, joined(when, detail))
 
 
-def ended_bar(page: DomainPage, latest: Fetch | None, window: timedelta) -> Bar:
-    """Return how well the domain is known, and what went wrong since."""
+def ended_bar(
+    page: DomainPage, latest: Fetch | None, window: timedelta, outcome: Markup = NOTHING
+) -> Bar:
+    """Return how well the domain is known, and what went wrong since.
+
+    `outcome` is what the latest check found, such as "6 new ads since 27 December".
+    """
     if latest is None and page.advertiser:
         offer = _("A check finds all its ads, wherever they lead.")
         return Bar(State.UNKNOWN, _("This advertiser was never checked as a whole."), joined(offer))
@@ -68,21 +73,22 @@ def ended_bar(page: DomainPage, latest: Fetch | None, window: timedelta) -> Bar:
         return Bar(State.UNKNOWN, _("Never checked."))
     if page.complete is None:
         return _never_complete(page, latest)
-    bar = _by_age(page, page.complete, window)
     if latest.state is FetchState.DONE:
-        return bar
+        return _by_age(page, page.complete, window, outcome)
+    bar = _by_age(page, page.complete, window)
+    found = outcome and escape(_("It had found {}.")).format(outcome)
     failed_at = time_tag(latest.asked_at, moment(latest.asked_at))
     if latest.state is FetchState.CANCELLED:
         since = Markup(_("The check of {} was stopped.")).format(failed_at)  # noqa: S704 - our catalogue
-        return replace(bar, state=State.STOPPED, detail=joined(bar.detail, since))
+        return replace(bar, state=State.STOPPED, detail=joined(bar.detail, since, found))
     reference = _("Reference {}.").format(latest.id)
     since = Markup(_("The check of {} ended early.")).format(failed_at)  # noqa: S704 - our catalogue
     if not latest.found:
         since = Markup(_("The check of {} failed.")).format(failed_at)  # noqa: S704 - our catalogue
-    detail = joined(since, reference, bar.detail)
+    detail = joined(since, found, reference, bar.detail)
     if latest.broke_off:
         kept = _("Running ads are counted as of the last complete check.")
-        detail = joined(since, _describe_break(latest), kept)
+        detail = joined(since, found, _describe_break(latest), kept)
     return replace(bar, state=State.FAILED, detail=detail, needs_care=True)
 
 
@@ -114,7 +120,7 @@ def _never_complete(page: DomainPage, latest: Fetch) -> Bar:
     return Bar(State.FAILED, headline, joined(reason, reference), needs_care=True)
 
 
-def _by_age(page: DomainPage, complete: Fetch, window: timedelta) -> Bar:
+def _by_age(page: DomainPage, complete: Fetch, window: timedelta, outcome: Markup = NOTHING) -> Bar:
     """Return when the domain was last read to its end, and what was found then."""
     checked = page.freshness.checked_at or complete.asked_at
     age = _("just now") if page.now - checked < JUST_NOW else ago(checked, page.now)
@@ -147,6 +153,8 @@ def _by_age(page: DomainPage, complete: Fetch, window: timedelta) -> Bar:
         held = lists.format(count_ads(page.ads), describe_total(page.total, complete))
     if page.freshness.is_stale(page.now, window):
         return Bar(State.STALE, headline, joined(held), needs_care=True)
+    if outcome:
+        headline = escape(_("Checked {}: {}.")).format(when, outcome)
     return Bar(State.FRESH, headline, joined(held))
 
 

@@ -6,8 +6,8 @@ from datetime import timedelta
 from markupsafe import Markup
 
 from ppcfetch.accounts.users import User
-from ppcfetch.catalogue.backlog import describe
-from ppcfetch.catalogue.views import DomainPage
+from ppcfetch.catalogue.backlog import Backlog, describe
+from ppcfetch.catalogue.views import DomainPage, PreviewProgress
 from ppcfetch.catalogue.words import advise_on_check, describe_disorder
 from ppcfetch.fetching.refresh.fetch import Fetch, FetchState
 from ppcfetch.fetching.refresh.postgres.agreement import Rest
@@ -16,7 +16,7 @@ from ppcfetch.fetching.refresh.postgres.spending import PAYER_LIMITS
 from ppcfetch.fetching.refresh.price import Price, describe_price
 from ppcfetch.words import _, duration
 from web.domain_page.active_bar import active_bar
-from web.domain_page.bar import Action, Bar, joined
+from web.domain_page.bar import NOTHING, Action, Bar, joined
 from web.domain_page.ended_bar import asking_bar, ended_bar
 from web.rendering.costs import (
     describe_allowance,
@@ -32,12 +32,18 @@ def bar_for(
     requested: bool = False,
     rest: Rest | None = None,
     refusal: str = "",
+    outcome: Markup = NOTHING,
+    are_cards_filled: bool = False,
 ) -> Bar:
     """Return the bar for a visitor or a user, who may have requested the active fetch.
 
     `window` is the age at which a domain becomes stale. With a provider, `rest` is that of the
     active or stopped fetch. `refusal` says why the user may not promote a waiting fetch now.
+    `outcome` is what the latest check found. `are_cards_filled` says that no ad on the page waits
+    for its words or picture; a visitor is then not told about the reading of other ads.
     """
+    if user is None and are_cards_filled:
+        page = replace(page, backlog=Backlog(), previews=PreviewProgress())
     latest = page.latest
     if latest and page.waiting.needs_consent(page.now):
         bar = _with_read_all(_with_previews(asking_bar(page, latest, user, rest), page), user, rest)
@@ -51,7 +57,7 @@ def bar_for(
             bar = _with_joining(bar, page, latest, user=user, rest=rest)
         bar = _with_refusal(bar, refusal)
     else:
-        bar = _with_previews(ended_bar(page, latest, window), page)
+        bar = _with_previews(ended_bar(page, latest, window, outcome), page)
         bar = _with_button(bar, page, window, user)
     if user and (disorder := describe_disorder(page)):
         bar = replace(bar, detail=joined(bar.detail, disorder))
@@ -133,4 +139,7 @@ def _with_button(bar: Bar, page: DomainPage, window: timedelta, user: User | Non
     if page.advertiser and not page.known:  # a click on a name should not use up the budget
         return replace(bar, action=Action.CHECK, label=_("Check all its ads"))
     submits = page.freshness.auto_refreshes(page.now, window)
-    return replace(bar, action=Action.CHECK, label=_("Check now"), submits=submits)
+    latest = page.latest
+    ended_midway = latest is not None and latest.state is not FetchState.DONE and latest.pages > 0
+    label = _("Check again from the top") if ended_midway else _("Check now")
+    return replace(bar, action=Action.CHECK, label=label, submits=submits)

@@ -44,6 +44,7 @@ from web.domain_page.facets import (
 )
 from web.domain_page.freshness import bar_for, with_price
 from web.domain_page.latest import latest_of
+from web.domain_page.outcome import link_to_outcome
 from web.domain_page.paid_domains import paid_domains
 from web.domain_page.payers import (
     VERDICTS,
@@ -105,7 +106,7 @@ def render_update(selection: Selection) -> str:
 
 def render_bar(state: DomainPage, selection: Selection, *, has_asked: bool) -> str:
     """Return the bar alone."""
-    live = _live(state, _bar(state), selection, has_asked=has_asked)
+    live = _live(state, _bar(state, are_cards_filled=False), selection, has_asked=has_asked)
     return render_template("domain_page/progress.html", **live)
 
 
@@ -114,7 +115,7 @@ def _html_version(page: DomainPage) -> object:
     return data_version(page), _bar(page), version_of(page), interval_of(page), page.is_unlisted
 
 
-def _bar(page: DomainPage) -> Bar:
+def _bar(page: DomainPage, *, are_cards_filled: bool = True) -> Bar:
     user, latest = current_user(), page.latest
     requested = (
         user is not None
@@ -138,7 +139,14 @@ def _bar(page: DomainPage) -> Bar:
     may_promote = user and running and is_unbegun_background_work(running) and not page.promoted_at
     limit = may_promote and read(limit_reached, person, site().fetches_at_once, per_day)
     bar = bar_for(
-        page, site().stale_window, user, requested=requested, rest=rest, refusal=str(limit or "")
+        page,
+        site().stale_window,
+        user,
+        requested=requested,
+        rest=rest,
+        refusal=str(limit or ""),
+        outcome=link_to_outcome(page),
+        are_cards_filled=are_cards_filled,
     )
     if bar.state is State.NONE and site().only_country:
         bar = replace(bar, headline=no_ads_note(site().only_country))
@@ -209,7 +217,7 @@ def _render(page: DomainPage, selection: Selection, *, is_update: bool = False) 
     latest, more_news = latest_of(page, selection.query.on, user_id, marks)
     faces = [same.face for same in cards.cards]
     form = reading_form(page, faces, page.choice.ads)
-    bar = _bar(page)
+    bar = _bar(page, are_cards_filled=bool(faces) and not any(map(is_missing, faces)))
     watched = user is not None and services().watches.has(user.id, page.domain)
     watched_list = user and services().watches.list_of(user.id, page.domain)
     facets = facets_of(page, selection)

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 from flask import render_template
 
-from ppcfetch.catalogue.pages.check import CheckPage, Found, read_check
+from ppcfetch.catalogue.pages.check import CheckOutcome, Found, read_check, read_outcome
 from ppcfetch.catalogue.profiles import read_profiles
 from ppcfetch.catalogue.titles import read_titles
 from ppcfetch.catalogue.wordings import SameAds, fold_ads
@@ -18,8 +18,9 @@ from ppcfetch.catalogue.words import (
     describe_loss,
 )
 from ppcfetch.fetching.refresh.fetch import Fetch, FetchReason, FetchState
-from ppcfetch.words import _, day, duration, plural, shown_day
+from ppcfetch.words import _, day, duration, shown_day
 from web.domain_page.bar import describe_total
+from web.domain_page.outcome import describe_new_ads
 from web.http.targets import target_of
 from web.http.visitor import current_user, services
 from web.pages import blueprint
@@ -72,7 +73,7 @@ def fetch(domain: str, fetch_id: int) -> str:
         domain=name.name,
         title=services().catalogue.read(read_titles, [name])[name],
         searched=name.unicode,
-        outcome=_outcome(page),
+        outcome=_outcome(found, services().catalogue.read(read_outcome, found)),
         not_covered=POLITICAL if profile and profile.is_political else None,
         reason=_("Requested by you") if is_own else REASONS[found.reason],
         read=_read(found),
@@ -85,25 +86,21 @@ def fetch(domain: str, fetch_id: int) -> str:
     )
 
 
-def _outcome(page: CheckPage) -> str:
+def _outcome(fetch: Fetch, outcome: CheckOutcome) -> str:
     """Return how the check went, and what came of it."""
-    fetch = page.fetch
     if fetch.state is not FetchState.DONE:
         return OUTCOMES[fetch.state]
     if fetch.shrunk:
         return SHRUNK
     if fetch.lost:
         return describe_loss(fetch.lost)
-    if page.before is None:
+    if outcome.before is None:
         ads = count_ads(fetch.found)
         return _("This was the first complete check. It found {}.").format(ads)
-    if fetch.new and not page.new.count:
-        older = plural(fetch.new, "{} older ad", "{} older ads")
-        return _("{} that the previous check, on {}, did not find.").format(older, day(page.before))
-    if not page.new.count:
-        return _("No new ads since the previous check, on {}.").format(day(page.before))
-    new = plural(page.new.count, "{} new ad", "{} new ads")
-    return _("{} since the previous check, on {}.").format(new, day(page.before))
+    since = _("the previous check, on {}").format(day(outcome.before))
+    if found := describe_new_ads(fetch, outcome, since):
+        return f"{found[0].upper()}{found[1:]}."
+    return _("Only a part of the ads could be compared with {}.").format(since)
 
 
 def _read(fetch: Fetch) -> str:

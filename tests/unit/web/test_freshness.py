@@ -177,7 +177,7 @@ def test_a_page_does_not_request_again_what_was_tried_recently(
 ) -> None:
     shown = bar(a_fetch(FetchState.CANCELLED), user=ADA, tried=tried)
 
-    assert (shown.label, shown.submits) == ("Check now", submits)
+    assert (shown.label, shown.submits) == ("Check again from the top", submits)
 
 
 @pytest.mark.parametrize(
@@ -323,3 +323,9 @@ def test_a_large_domain_waits_until_somebody_wants_the_rest() -> None:
     )
     assert (ada.action, ada.label, ada.is_live) == (Action.CHECK, "Read all", False)
     assert visitor.action is Action.SIGN_IN
+
+
+def test_a_refresh_promises_no_first_ads_above_those_that_are_there() -> None:
+    shown = bar(a_fetch(ACTIVE, id=42, pages=0, found=0), done(2 * DAY))
+
+    assert shown.spoken == "Asking the archive. Any new ads will be added to those below."

@@ -1,0 +1,67 @@
+"""What a check has found, in words for the freshness bar and for the check's own page."""
+
+from datetime import UTC
+
+from flask import url_for
+from markupsafe import Markup
+
+from ppcfetch.catalogue.pages.check import CheckOutcome, read_outcome
+from ppcfetch.catalogue.views import DomainPage
+from ppcfetch.fetching.refresh.fetch import Fetch, FetchState
+from ppcfetch.words import _, day_in_words, plural
+from web.domain_page.bar import NOTHING
+from web.domain_page.cache import page_cache
+from web.domain_page.ended_bar import NEARLY
+from web.http.visitor import services
+
+
+def describe_new_ads(fetch: Fetch, outcome: CheckOutcome, since: str) -> str:
+    """Return a phrase such as "6 new ads since 27 December", where `since` names the day.
+
+    It is empty if the check found nothing new but read only a part, which proves nothing.
+    """
+    if outcome.new_ads:
+        ads = plural(outcome.new_ads, "{} new ad", "{} new ads")
+        words = _("at least {} since {}") if outcome.may_be_more else _("{} since {}")
+        return words.format(ads, since)
+    if outcome.may_be_more or _has_read_only_a_part(fetch):
+        return ""
+    if fetch.new:
+        older = plural(fetch.new, "{} older ad", "{} older ads")
+        return _("{} added since {}").format(older, since)
+    return _("no new ads since {}").format(since)
+
+
+def link_to_outcome(page: DomainPage) -> Markup:
+    """Return what the latest check found as a link to its page, if there is anything to say."""
+    fetch = page.latest
+    if fetch is None or fetch.state is FetchState.ACTIVE or len(page.fetches) == 1:
+        return NOTHING
+    outcome = _cached_outcome(page, fetch)
+    if outcome.before is None:
+        return NOTHING
+    since = day_in_words(outcome.before.astimezone(UTC).date(), page.now.astimezone(UTC).date())
+    words = describe_new_ads(fetch, outcome, since)
+    if not words:
+        return NOTHING
+    address = url_for("pages.fetch", domain=page.domain.name, fetch_id=fetch.id)
+    return Markup('<a href="{}">{}</a>').format(address, words)
+
+
+def _cached_outcome(page: DomainPage, fetch: Fetch) -> CheckOutcome:
+    """Count once for each check, because the bar is worked out for every request."""
+    cache = page_cache().outcomes
+    outcome = cache.get(page.domain, page.fetches)
+    if outcome is None:
+        outcome = services().catalogue.read(read_outcome, fetch)
+        cache.put(page.domain, page.fetches, outcome, len(page.fetches))
+    return outcome
+
+
+def _has_read_only_a_part(fetch: Fetch) -> bool:
+    """A short check that ended well has read all that could be new, so it is not a part."""
+    if fetch.state is not FetchState.DONE or fetch.broke_off or fetch.shrunk:
+        return True
+    if fetch.is_refresh or fetch.total is None:
+        return False
+    return fetch.found < fetch.total.lower * NEARLY
