@@ -498,7 +498,7 @@ class Settings(BaseSettings):
         return egress_names(self.ways)
 
     @property
-    def _has_own_emulator(self) -> bool:
+    def has_own_emulator(self) -> bool:
         """Whether searches go to the emulator that `ppcfetch up` or Compose has started."""
         is_emulator = self.source in {None, EMULATOR.name} and self.says_invented is not False
         address = self.source_address
@@ -507,7 +507,7 @@ class Settings(BaseSettings):
     @property
     def is_cautious(self) -> bool:
         """Whether the archive may be the real one, and nobody has chosen a rate for it."""
-        may_be_real = not self._has_own_emulator and not self.says_invented
+        may_be_real = not self.has_own_emulator and not self.says_invented
         return may_be_real and not self.is_billed and self.archive_requests_per_second is None
 
     @property
@@ -515,14 +515,14 @@ class Settings(BaseSettings):
         """The rate limit of each egress; None for no limit, as for the embedded emulator."""
         if self.is_billed:
             return self.archive_requests_per_second or _PROVIDER_RATE
-        if self.archive_requests_per_second is None and not self._has_own_emulator:
+        if self.archive_requests_per_second is None and not self.has_own_emulator:
             return CAUTIOUS_RATE if self.is_cautious else 1.0
         return self.archive_requests_per_second
 
     @property
     def pictures_per_second(self) -> float | None:
         """The rate limit of previews over each egress; None for no limit, as for requests."""
-        if self.previews_per_second is None and not self._has_own_emulator:
+        if self.previews_per_second is None and not self.has_own_emulator:
             return 1.0
         return self.previews_per_second
 

@@ -16,6 +16,7 @@ from ppcfetch.archive.postgres.failing_hosts import HostFailures
 from ppcfetch.archive.preview.client import PreviewClient
 from ppcfetch.archive.sources.source import Feature
 from ppcfetch.archive.transport import Transport
+from ppcfetch.content.chart_samples import ChartSampler
 from ppcfetch.content.countries import read_countries
 from ppcfetch.content.details import read_details, read_many_details
 from ppcfetch.content.line import LANES
@@ -350,7 +351,7 @@ def open_worker(
                 settings.pages_per_day,
                 searches_names=find_source(settings).offers(Feature.NAME_SEARCH),
             ),
-            judge_wordings=partial(_derive_events, work, settings),
+            judge_wordings=partial(_derive_events, work, settings, _chart_sampler(work, settings)),
             watch=_watch(tools),
             # Also without a rate: jobs may still wait for one that was set before.
             call_next=partial(_gate(tools).call_next, RedisPublisher(redis.rest, keys)),
@@ -384,7 +385,13 @@ def _open_pool(
     return engine
 
 
-def _derive_events(database: Engine, settings: Settings) -> int:
+def _chart_sampler(database: Engine, settings: Settings) -> ChartSampler | None:
+    """Return what fills the marks of the demo's charts with ads, or None outside the demo."""
+    is_wanted = settings.has_own_emulator and settings.previews > 0
+    return ChartSampler(database, previews=settings.previews) if is_wanted else None
+
+
+def _derive_events(database: Engine, settings: Settings, sampler: ChartSampler | None) -> int:
     """Do each kind of work that the ends of checks have queued, for a part of a sweep's round."""
     done, length = 0, settings.sweep_every / 4
     finish = partial(finish_queued, previews=settings.previews, placements=settings.placements)
@@ -392,6 +399,8 @@ def _derive_events(database: Engine, settings: Settings) -> int:
         for derive in (finish, count_queued, judge_wordings, fill_past):
             with failures.kept():
                 done += derive(database, length)
+        if sampler:
+            sampler.queue_samples()
     return done
 
 

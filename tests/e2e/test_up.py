@@ -132,6 +132,12 @@ def test_a_first_and_a_second_start_over_one_folder(folder: Path) -> None:
             rest=0.5,
             timeout=PATIENCE,
         )
+
+        def oldest_mark_has_ads():
+            mark = visitor.get(f"/domains/{DEMO_RIVALS[0]}").select_one(".act a")
+            return mark and visitor.get(mark["href"]).select(".face:not(.pending)")
+
+        wait_until(oldest_mark_has_ads, describe="a mark opens ads", rest=1, timeout=PATIENCE)
         visitor.log_in(email, password)
         wait_until(
             lambda: "Tarnside Ltd" in visitor.get(f"/domains/{DEMO_CLIENT}").get_text(),

@@ -228,7 +228,8 @@ def _evidence(event: Event) -> str:
     return _("Among them: {}").format(", ".join(quoted)) if quoted else ""
 
 
-def _path_of_ads(event: Event, act: Act, page: str) -> str:
+def filters_for_act(event: Event, act: Act) -> dict[str, str]:
+    """Return the query parameters with which a domain's list of ads shows the ads of an act."""
     first, last = days_of_ads(event.kind, event.day, act)
     if event.kind in FALLS and not event.resumed_on:
         query = {"ended": f"{first}..{last}"}
@@ -238,4 +239,8 @@ def _path_of_ads(event: Event, act: Act, page: str) -> str:
             query["format"] = next(iter(act.started))
     else:  # Ads that have resumed keep no date of their pause.
         query = {"from": str(first), "to": str(last)}
-    return f"{page}/ads?{urlencode(query)}"
+    return query
+
+
+def _path_of_ads(event: Event, act: Act, page: str) -> str:
+    return f"{page}/ads?{urlencode(filters_for_act(event, act))}"

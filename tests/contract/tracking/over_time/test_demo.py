@@ -9,6 +9,7 @@ from bs4 import BeautifulSoup
 from fixtures.emulator.archive import Archive
 from fixtures.emulator.calls import Calls
 from fixtures.emulator.days import day_of
+from ppcfetch.content.chart_samples import ChartSampler
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import FetchReason
 from ppcfetch.fetching.refresh.request import Request, request_refresh
@@ -89,6 +90,15 @@ def true_moves(day):
     return found
 
 
+def readable_ads_behind_marks(agency):
+    """Yield for each mark of the rivals' charts how many cards in its first row are not blank."""
+    visitor = agency.site.visitor()
+    for rival in DEMO_RIVALS:
+        for mark in BeautifulSoup(visitor.get(f"/domains/{rival}").text, "lxml").select(".act a"):
+            faces = BeautifulSoup(visitor.get(mark["href"]).text, "lxml").select(".face")
+            yield sum("pending" not in face["class"] for face in faces[:4])
+
+
 def assert_true_moves(agency, day):
     shown = moves_of_rivals(agency)
     assert len(shown) >= len(DEMO_RIVALS), f"on day {day}"
@@ -114,6 +124,12 @@ def test_a_first_start_shows_true_price_moves_on_any_date(agency, day):
     assert "Launch" in start_page(agency).text
     agency.person.post("/lists", name="Boots", rivals="\n".join(DEMO_RIVALS), watch=1)
     assert price_moves(agency.person.get("/"), "main li")
+
+    assert not all(readable_ads_behind_marks(agency)), "outside the demo, old ads stay unread"
+    ChartSampler(agency.engine, previews=2000).queue_samples()
+    agency.work()
+    assert min(readable_ads_behind_marks(agency)) >= 2
+    assert_true_moves(agency, day)
 
 
 @pytest.mark.proof

@@ -1,0 +1,83 @@
+"""Have the first few ads behind each mark of the demo's charts read, such as those of a cutback.
+
+Workers normally read only the active ads and those that a signed-in person opens. A visitor of the
+demo who clicks an old mark would therefore find only blank cards. Sites with real ads do not use
+this module, because their requests to the archive are scarce.
+"""
+
+from collections.abc import Iterator
+
+from sqlalchemy import Connection, Engine, text
+
+from ppcfetch.activity.acts import Act
+from ppcfetch.archive.ad import AdFormat
+from ppcfetch.catalogue.ads import list_ads
+from ppcfetch.catalogue.cohort import Cohort
+from ppcfetch.catalogue.figures import Shown
+from ppcfetch.catalogue.period import Period
+from ppcfetch.catalogue.views import AdQuery, AdSort
+from ppcfetch.content.request import queue_content
+from ppcfetch.content.window import AdKey, due_among, mark_opened
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.infrastructure.database.engine import translated
+from ppcfetch.tracking.events.kinds import ACTS
+from ppcfetch.tracking.news.event import Event
+from ppcfetch.tracking.news.reading.selection import Span, read_events, with_details
+from ppcfetch.tracking.news.words.act_words import filters_for_act
+
+_ADS_PER_MARK = 4
+"""One row of cards. More would delay the demo's news, which waits for the active ads."""
+
+# The limit keeps a sweep short during a large import. The marks of the domains that it skips lead
+# to a page that says that the ads are unread, as on a site with real ads.
+_SELECT_LATEST_COUNTS = text("""
+SELECT domain, fetch_id FROM domains JOIN domain_activity USING (domain)
+WHERE checked_at IS NOT NULL ORDER BY checked_at DESC LIMIT 20
+""")
+
+
+class ChartSampler:
+    """Queues the reading of those ads after each check. A worker's sweeps call it."""
+
+    def __init__(self, database: Engine, *, previews: int) -> None:
+        """`previews` is the most ads of a domain that are read unasked (`PPCFETCH_PREVIEWS`)."""
+        self._database = database
+        self._previews = previews
+        self._sampled_checks: set[int] = set()
+
+    def queue_samples(self) -> None:
+        """Queue the unread samples of the charts that were drawn since the last call.
+
+        Raises: DatabaseUnavailable.
+        """
+        with translated(), self._database.connect() as connection:
+            counts = connection.execute(_SELECT_LATEST_COUNTS).all()
+        for count in counts:
+            if count.fetch_id not in self._sampled_checks:
+                self._queue_for_domain(count.domain)
+        self._sampled_checks = {count.fetch_id for count in counts}
+
+    def _queue_for_domain(self, domain: str) -> None:
+        with translated(), self._database.begin() as connection:
+            samples = set(_read_samples(connection, DomainName(domain)))
+            if unread := due_among(connection, domain, samples):
+                mark_opened(connection, domain, unread)
+                queue_content(connection, domain, previews=self._previews, with_countries=False)
+
+
+def _read_samples(connection: Connection, domain: DomainName) -> Iterator[AdKey]:
+    events = read_events(connection, [domain], Span(), kinds=ACTS)
+    for event in with_details(connection, events, ads=0):
+        if event.act:
+            for stored in list_ads(connection, _query_of_mark(event, event.act), _ADS_PER_MARK).ads:
+                yield stored.ad.advertiser_id, stored.ad.creative_id
+
+
+def _query_of_mark(event: Event, act: Act) -> AdQuery:
+    """Return the query of the list that an event's mark links to."""
+    filters = filters_for_act(event, act)
+    if cohort := Cohort.parse(filters):
+        ad_format = AdFormat(filters["format"]) if "format" in filters else None
+        return cohort.narrow(AdQuery(event.domain, ad_format))
+    period = Period.parse(filters["from"], filters["to"])
+    return AdQuery(event.domain, sort=AdSort.natural(Shown.ALL, period), period=period)
