@@ -34,10 +34,14 @@ _REVISIONS = planned_once(f"""
 SELECT domain, {_REVISION} FROM domains WHERE domain = ANY(CAST(:domains AS text[]))
 """)  # noqa: S608 -- our own text
 
-# The left join returns the time even if the domain is unknown.
+# The left join returns the time even if the domain is unknown. A page links to other domains, so
+# its revision also has a checksum of the unlisted ones.
 _DOMAIN = planned_once(f"""
 SELECT clock.now, domains.domain, checked_at, attempted_at, complete_fetch_id, total_lower,
-    total_upper, ads, advertisers, {_REVISION} AS revision,
+    total_upper, ads, advertisers,
+    concat(
+        {_REVISION}, (SELECT sum(hashtextextended(domain, 0)) FROM unlisted_domains)
+    ) AS revision,
     (
         SELECT pool FROM jobs
         WHERE kind = 'previews' AND subject = :domain AND state IN ('queued', 'running')

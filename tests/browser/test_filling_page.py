@@ -32,7 +32,7 @@ def test_a_card_stays_in_place_while_all_around_it_fills(window, site, address, 
         site.say(ad, headline=f"Boots in size {number}")
     site.store(RUNNING, LONG_AGO, ads=ads, count=20)
     expect(page.locator("#ads")).to_contain_text("20 ads")
-    expect(page.locator(CARDS)).to_have_count(8)
+    expect(page.locator(CARDS)).to_have_count(9)
     assert card.bounding_box() == place
 
     site.run(
@@ -70,7 +70,7 @@ def test_pages_fill_at_a_slow_pace_until_they_are_complete(window, deployment):
 
     assert page.evaluate("window.isSamePage")
     expect(page.locator(f"{CARDS} img").first).not_to_have_js_property("naturalWidth", 0)
-    parts = page.locator(".title, .overview, .filters")
+    parts = page.locator(".title, #summary, .year, .beside, .filters")
     filled = parts.all_inner_texts()
     page.reload()
     assert parts.all_inner_texts() == filled

@@ -311,13 +311,13 @@ class Deployment:
         )
 
     def latest(self, domain: str) -> str:
-        """Return the text under *Latest* on a domain's page; start the site if necessary."""
+        """Return the warnings and *Latest* of a domain's page; start the site if necessary."""
         if not self.site:
             self.start_site()
         page = BeautifulSoup(ask(f"{self.site}/domains/{domain}").text, "lxml")
-        section = page.select_one("#latest")
-        assert section, f"the page of {domain} has no news: check() it first"
-        return " ".join(section.get_text().split())
+        sections = page.select("#warnings, #latest")
+        assert sections, f"the page of {domain} has no news: check() it first"
+        return " ".join(word for section in sections for word in section.get_text().split())
 
     def requests(self, **wanted: str) -> dict[str, Any]:
         """Return the requests to the archive; `domain=…` selects those for one domain."""

@@ -10,8 +10,10 @@ def _words(element):
 
 
 def latest_news(browser, address):
-    """Return each card under *Latest* as its label, a colon and its words."""
-    cards = BeautifulSoup(browser.get(address).text, "lxml").select("#latest .news > li")
+    """Return each warning and each card under *Latest* as its label, a colon and its words."""
+    cards = BeautifulSoup(browser.get(address).text, "lxml").select(
+        ":is(#warnings, #latest) .news > li"
+    )
     return [f"{_words(one.b)}: {_words(one.select('p')[1])}" for one in cards]
 
 

@@ -20,7 +20,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.words import _
 from web.domain_page.facets import SHOWN, Option
 from web.domain_page.selection import one_of, period_and_platform, selection_from
-from web.domain_page.unread import is_missing, reading_form
+from web.domain_page.unread import reading_form
 from web.domain_page.watching import interval_of
 from web.http.visitor import services
 from web.rendering.formatting import plain
@@ -56,12 +56,10 @@ def render(domain: DomainName) -> str:
         **(cohort.arguments if cohort else {"sort": sort}),
     }
     form = reading_form(state, found.ads)
-    has_unread = any(map(is_missing, found.ads))
     is_live = form or state.backlog or state.previews.pool
     return render_template(
         "domain_page/every_ad.html",
         reading_form=form,
-        has_unread=has_unread,
         backlog=describe(state.backlog) if state.backlog else None,
         update=_address(chosen, after=query.after, before=query.before) if is_live else None,
         every=interval_of(state, has_asked=form is not None),

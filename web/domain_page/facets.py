@@ -56,8 +56,13 @@ class Group:
     facet: Facet | None = None
 
 
-def facets_of(page: DomainPage, selection: Selection) -> Sequence[Group]:
-    """Return the facets that are in sight, and the others in which there is something to choose."""
+def facets_of(
+    page: DomainPage, selection: Selection, *, can_look_up: bool = True
+) -> Sequence[Group]:
+    """Return the facets that are in sight, and the others in which there is something to choose.
+
+    A reader who cannot have platforms looked up is offered only those with known ads.
+    """
     names = {
         one.advertiser_id: id_first(one.name, one.advertiser_id) if one.twin_name else one.label
         for one in page.payers
@@ -68,6 +73,8 @@ def facets_of(page: DomainPage, selection: Selection) -> Sequence[Group]:
 
     def group(name: str, facet: Facet, words: Mapping[Any, str] | None, *, is_main: bool) -> Group:
         options = _options(page, selection, facet, words)
+        if facet is Facet.PLATFORM and not can_look_up:
+            options = [option for option in options if option.count or option.is_on]
         return Group(name, options, _known(page, facet), is_main, facet)
 
     groups = (
@@ -83,7 +90,7 @@ def facets_of(page: DomainPage, selection: Selection) -> Sequence[Group]:
         for one in groups
         if one.is_main
         or len(one.options) > 1
-        or (one.options and one.note)
+        or (one.options and (one.note or one.facet is Facet.PLATFORM))
         or any(option.is_on for option in one.options)
     ]
 
@@ -216,7 +223,8 @@ def _options(
     else:
         found = [value for value, count in counts.items() if count or value == chosen]
         values = sorted(found, key=lambda value: (-counts[value], value))
-        values = values[: _MOST_IN_SELECT if facet is Facet.ADVERTISER else MOST]
+        if facet is not Facet.COUNTRY:
+            values = values[: _MOST_IN_SELECT if facet is Facet.ADVERTISER else MOST]
     missing = None if facet in {Facet.SHOWN, Facet.PLATFORM, Facet.COUNTRY} else 0
     if chosen and chosen not in values:
         values = [chosen, *values]

@@ -17,6 +17,7 @@ from ppcfetch.archive.only_country import no_ads_note
 from ppcfetch.archive.postgres.quota import read_quota
 from ppcfetch.catalogue.figures import Shown
 from ppcfetch.catalogue.payers import twins_among
+from ppcfetch.catalogue.related_domains import read_related_domains
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
@@ -44,6 +45,7 @@ from web.domain_page.facets import (
 )
 from web.domain_page.freshness import bar_for, with_price
 from web.domain_page.latest import latest_of
+from web.domain_page.limits import within_limits
 from web.domain_page.outcome import link_to_outcome
 from web.domain_page.paid_domains import paid_domains
 from web.domain_page.payers import (
@@ -58,6 +60,7 @@ from web.domain_page.places import in_place
 from web.domain_page.reading import read_domain
 from web.domain_page.selection import ORDERS, Order, Section, Selection
 from web.domain_page.shares import shares_of
+from web.domain_page.summary import summarize
 from web.domain_page.unread import is_missing, reading_form
 from web.domain_page.watching import (
     content_of,
@@ -152,6 +155,7 @@ def _bar(page: DomainPage, *, are_cards_filled: bool = True) -> Bar:
         bar = replace(bar, headline=no_ads_note(site().only_country))
     elif bar.state is State.NONE and _is_unknown_to_demo(page):
         bar = replace(bar, headline=_("The demo has no ads for this domain."), detail=NOTHING)
+    bar = within_limits(bar, page)
     if running or bar.action is not Action.CHECK or not site().source.is_billed:
         return bar
     price = read(read_price, page.domain.name, site().reach)
@@ -220,13 +224,15 @@ def _render(page: DomainPage, selection: Selection, *, is_update: bool = False) 
     bar = _bar(page, are_cards_filled=bool(faces) and not any(map(is_missing, faces)))
     watched = user is not None and services().watches.has(user.id, page.domain)
     watched_list = user and services().watches.list_of(user.id, page.domain)
-    facets = facets_of(page, selection)
+    facets = facets_of(page, selection, can_look_up=user is not None)
     active = sum(figures.active for figures in page.figures.values())
     return render_template(
         "domain_page/advertiser.html" if page.domain.advertiser_id else "domain_page/domain.html",
         paid=paid and replace(paid, rows=domains),
         page=page,
         title=page.title,
+        summary=_summary(page, selection),
+        related_domains=_related_domains(page),
         searched=page.domain.unicode,
         done=_after_withdrawal(bar),
         watched=watched,
@@ -245,7 +251,6 @@ def _render(page: DomainPage, selection: Selection, *, is_update: bool = False) 
         and cards.is_sorted
         and (payers, domains) == (listed.payers, by_size),
         reading_form=form,
-        has_unread=any(map(is_missing, faces)),
         heading=heading_of(page, selection),
         chosen=count_of(page, selection),
         facets=facets,
@@ -254,8 +259,9 @@ def _render(page: DomainPage, selection: Selection, *, is_update: bool = False) 
         has_unknown=has_unknown_placement(page, selection),
         offer=offer_of(page, selection),
         is_unknown=partial(is_unknown, page, selection),
-        country_options=country_options(),
-        latest=latest,
+        country_options=country_options() if user else "",
+        warnings=[card for card in latest if card.line.is_warning],
+        latest=[card for card in latest if not card.line.is_warning],
         more_news=more_news,
         wording_limit=describe_wording_limit(site().previews, active),
         is_quiet=partial(_is_quiet, page),
@@ -265,6 +271,25 @@ def _render(page: DomainPage, selection: Selection, *, is_update: bool = False) 
         is_unknown_to_demo=_is_unknown_to_demo(page),
         examples=[DomainName(example) for example in site().examples[:_EXAMPLES]],
     )
+
+
+def _summary(page: DomainPage, selection: Selection) -> str:
+    if _is_unknown_to_demo(page):
+        return _("This demo cannot tell who runs Google ads to {}.").format(page.title)
+    return summarize(
+        page,
+        past_day=selection.query.on,
+        stale_window=site().stale_window,
+        only_country=site().only_country,
+    )
+
+
+def _related_domains(page: DomainPage) -> Sequence[DomainName]:
+    """Return the domains to link to. `read_domain` leaves none for those who may not browse."""
+    advertisers = [payer for payer in page.payers if payer.elsewhere]
+    if not advertisers or page.domain.advertiser_id:
+        return ()
+    return services().catalogue.read(read_related_domains, advertisers)
 
 
 def _is_quiet(page: DomainPage, last_shown: datetime | None) -> bool:

@@ -7,8 +7,10 @@ from ppcfetch.catalogue.payers import Payer
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.tracking.news.rows.ranking import WARNS
 
-_ROWS = 3
-"""Advertisers that are listed for their size. As many more may be somebody else."""
+_MAX_ROWS = 8
+"""Advertisers with running ads that are named."""
+_MAX_WARNING_ROWS = 3
+"""So many of those rows go first to advertisers who are somebody else, however small they are."""
 _NAMED = 3
 """Advertisers without running ads that are named."""
 
@@ -26,6 +28,8 @@ class _Shares:
     idle: Sequence[Payer]
     """Advertisers of the last 30 days without running ads: somebody else, or to review."""
     more_idle: int
+    warnings: int
+    """How many advertisers of the 30 days are somebody else, whether or not their ads still run."""
 
 
 def shares_of(page: DomainPage, *, is_signed_in: bool) -> _Shares:
@@ -40,9 +44,10 @@ def shares_of(page: DomainPage, *, is_signed_in: bool) -> _Shares:
         (one for one in page.payers if ads.get(one.advertiser_id)),
         key=lambda one: (-ads[one.advertiser_id], one.advertiser_id),
     )
-    largest = _ROWS + 1 if count == _ROWS + 1 else _ROWS  # One more takes no more room than a rest.
-    warnings = [one for one in paying[largest:] if one.verdict is WARNS]
-    rows = [(one, ads[one.advertiser_id]) for one in (*paying[:largest], *warnings[:_ROWS])]
+    warnings = [payer for payer in paying if payer.verdict is WARNS]
+    reserved = warnings[:_MAX_WARNING_ROWS]
+    named = [*reserved, *(payer for payer in paying if payer not in reserved)][:_MAX_ROWS]
+    rows = [(payer, ads[payer.advertiser_id]) for payer in paying if payer in named]
     resting = [one for one in page.payers if one.figures.active and not ads.get(one.advertiser_id)]
     unlisted = max(page.active_payers - count - len(resting), 0)
     idle = [
@@ -59,7 +64,8 @@ def shares_of(page: DomainPage, *, is_signed_in: bool) -> _Shares:
         rows=rows,
         other_payers=count - len(rows),
         other_ads=total - sum(own for _payer, own in rows),
-        other_warnings=len(warnings[_ROWS:]),
+        other_warnings=sum(payer not in named for payer in warnings),
         idle=idle[:_NAMED],
         more_idle=len(idle[_NAMED:]) + unlisted,
+        warnings=sum(payer.verdict is WARNS for payer in (*paying, *resting)),
     )

@@ -29,15 +29,17 @@ from web.domain_page import every_ad, render, timeline
 from web.domain_page.download import download_ads
 from web.domain_page.payers import VERDICTS, evidence_of
 from web.domain_page.placements import request_placements
+from web.domain_page.redirects import with_subdomain_note
 from web.domain_page.refreshing import request_check
 from web.domain_page.selection import MAX_ID_LENGTH, selection_of_page, selection_or_problem
-from web.domain_page.unread import request_reading
+from web.domain_page.unread import is_missing, request_reading
 from web.domain_page.watching import (
     SharedProgress,
     content_of,
     interval_of,
     version_of,
 )
+from web.http.notes import repeat_note
 from web.http.return_path import with_query
 from web.http.targets import sent_role, target_of
 from web.http.visitor import require_user, services
@@ -48,6 +50,7 @@ FILLS = {"HX-Retarget": "#main", "HX-Reselect": "#main", "HX-Reswap": "outerMorp
 """Makes htmx change what differs in the whole page."""
 
 blueprint = Blueprint("domains", __name__)
+blueprint.add_app_template_test(is_missing, "unread")
 
 
 @blueprint.get("/domains/<domain>")
@@ -57,7 +60,7 @@ def show(domain: str) -> Answer:
     name = parse_target(domain)
     if name.name != domain or name.advertiser_id:
         canonical = with_query(url_for("domains.show", domain=name.name))
-        return redirect(canonical, HTTPStatus.MOVED_PERMANENTLY)
+        return with_subdomain_note(redirect(canonical, HTTPStatus.MOVED_PERMANENTLY), domain, name)
     selection = selection_or_problem(name, request.args, archive_today())
     page = services().catalogue.state(name)
     status = HTTPStatus.OK if page.known else HTTPStatus.NOT_FOUND
@@ -120,7 +123,10 @@ def refresh(domain: str) -> Answer:
         # On an outdated page, another button must not pass for "Read all".
         consent = {"yes": True, "no": False}.get(request.form.get("read_all", ""))
         request_check(name, require_user(), gives_consent=consent, is_visit="visit" in request.form)
-    return redirect(g.back, HTTPStatus.SEE_OTHER)
+    response = redirect(g.back, HTTPStatus.SEE_OTHER)
+    if "visit" in request.form:
+        repeat_note(response)
+    return response
 
 
 @blueprint.post("/domains/<domain>/previews")

@@ -31,7 +31,7 @@ from web.http.visitor import services
 from web.rendering.formatting import ad_text
 
 SHORT = 5
-SHORT_CARDS = 8
+SHORT_CARDS = 9
 MOST = 60
 """The most rows or cards, even if all are wanted."""
 LONG_AGO = datetime(1970, 1, 1, tzinfo=UTC)

@@ -1,7 +1,6 @@
 """Domains beside each other, the advertisers that they share, and further domains of those."""
 
 import re
-from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass
 
@@ -10,6 +9,7 @@ from flask import render_template, request, url_for
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.catalogue.figures import Figures
 from ppcfetch.catalogue.payers import Payer, twins_among
+from ppcfetch.catalogue.related_domains import rank_other_domains
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.catalogue.wordings import SameAds, fold_ads
 from ppcfetch.catalogue.words import FORMATS
@@ -141,7 +141,5 @@ def _related(pages: Sequence[DomainPage]) -> Sequence[tuple[DomainName, int]]:
     """Return other domains of the same advertisers, with how many of them they share."""
     payers = {payer.advertiser_id: payer for page in pages for payer in page.payers}
     compared = {page.domain for page in pages}
-    counts = Counter(
-        domain for payer in payers.values() for domain in {*payer.elsewhere} - compared
-    )
-    return sorted(counts.items(), key=lambda one: (-one[1], one[0].name))[:RELATED]
+    ranked = rank_other_domains(payers.values())
+    return [(domain, count) for domain, count in ranked if domain not in compared][:RELATED]

@@ -68,7 +68,7 @@ class ShownFacts:
     figure: str = ""
     """The first number, such as "22" or "under 1". Empty if there is none."""
     basis: str = ""
-    """The sentence that explains the second number beside a count. A page has it once."""
+    """The sentence that explains the second number of all counts in a list or report."""
     formats: str = ""
     """A sentence on how the formats have shifted beneath two similar numbers."""
     none_since: date | None = None
@@ -121,7 +121,7 @@ def show_facts(
         rest.append(_("Google’s public archive may not show every ad."))
     endings = before and second.format(before), str(remark) and f"; {remark}"
     formats = describe_formats(activity, numbers)
-    basis = _("The second number is the daily average from {} to {}.")
+    basis = _("Each count is compared with the daily average from {} to {}.")
     return ShownFacts(
         facts,
         count,

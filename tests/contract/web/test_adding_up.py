@@ -65,7 +65,8 @@ def ids_of(ads):
 
 
 def shown_at(browser, address):
-    return sorted(one["href"].split("/")[-1] for one in select(browser, address, "ul.ads .face a"))
+    links = select(browser, address, "ul.ads .face a[href^='/ads/']")
+    return sorted(link["href"].split("/")[-1] for link in links)
 
 
 @pytest.mark.parametrize("window", [300, 13])
@@ -105,7 +106,7 @@ def test_only_the_bare_page_starts_with_the_running_ads(ada):
 
 
 def test_without_running_ads_the_last_ones_are_shown(site):
-    last = ads_of(OWNER, range(8), first=300, last=50)
+    last = ads_of(OWNER, range(9), first=300, last=50)
     ads = [*last, *ads_of(OWNER, range(10, 20), last=90)]
     check(site, *ads)
     read(site, *ads)
@@ -135,7 +136,7 @@ def test_two_hundred_advertisers_add_up_and_the_smallest_warning_is_in_sight(sit
     send(ada, f"{PAGE}/verdicts", PAGE, advertiser=dealers[99], verdict="other")
     pages = [texts(ada, f"{table}&page={number}", "td.key") for number in range(1, 7)]
 
-    assert texts(ada, PAGE, "#running b, .payers .figure") == ["209", "9", "1", "1", "1", "197"]
+    assert texts(ada, PAGE, "#running b, .payers .figure") == ["209", "9", *["1"] * 7, "193"]
     assert texts(ada, PAGE, ".payers li:has(.warn) bdi")[0] == "Dealer 199"
     assert sum(int(ads) for one in pages[:5] for ads in one) == 209
     assert pages[5] == pages[4] == ["1"]
@@ -258,9 +259,10 @@ def test_a_new_copy_of_an_old_ad_comes_first_and_its_card_says_why(site, window)
     assert texts(browser, PAGE, ".ad .headline") == ["Sofas", "Beds"]
     began, copied, alone = (day(archive_day(one.first_shown)) for one in (old, copy, other))
     assert texts(browser, PAGE, ".ad > p .dim") == [
-        f"since {began} · 2 ads, the newest since {copied}",
+        f"2 versions, since {began}",
         f"since {alone}",
     ]
+    assert select(browser, PAGE, ".ad span[title]")[0]["title"] == f"The newest began on {copied}."
     assert texts(browser, f"{PAGE}?shown=running&all=wordings", "tbody th[dir]") == [
         "Beds",
         "Sofas",

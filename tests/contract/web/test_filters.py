@@ -152,7 +152,7 @@ def test_a_platform_says_for_how_many_ads_it_is_known(site, platform, known):
 
 
 def test_a_platform_that_nobody_looked_up_has_no_number(site):
-    page = site.visitor().get(f"{ADDRESS}?shown=all").text
+    page = site.signed_in().get(f"{ADDRESS}?shown=all").text
 
     counts = re.findall(r"<bdi>(Google \w+|YouTube)</bdi></span>(?: <span>(\d+))?", page)
     assert counts == [("Google Search", "4"), ("YouTube", "2"), ("Google Shopping", "")]

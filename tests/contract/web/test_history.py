@@ -193,9 +193,9 @@ def test_history_names_every_event_once_or_links_the_rest_and_a_warning_comes_fi
             site.engine, DOMAIN, Kind.ADVERTISER_QUIET, days_ago=days_ago, advertiser_id=key
         )
 
-    link, *short = lines(ada, ADDRESS, "#latest :is(li, .head a)")
-    assert "Somebody else" in short[0]
-    assert (len(short), link) == (3, "Whole history (99 more)")
+    warning, link, *others = lines(ada, ADDRESS, "#warnings li, #latest :is(li, .head a)")
+    assert "Somebody else" in warning
+    assert (len(others), link) == (2, "Whole history (99 more)")
 
     rows, address = [], f"{ADDRESS}/history"
     while address:

@@ -39,7 +39,7 @@ def test_an_update_keeps_the_filters_and_the_places_of_cards_on_screen(site):
 
     assert headlines(free) == ["Parkas", "Boots", "Tents"]
     assert headlines(kept) == ["Tents", "Parkas", "Boots"]
-    assert "· 2 ads" in kept
+    assert "2 versions" in kept
     assert ["The order has changed." in one for one in (free, kept)] == [False, True]
 
 
@@ -51,7 +51,7 @@ def test_old_ads_and_deleted_pictures_on_screen_are_requested(site, path):
     for ad in (active, read):
         site.say(ad, headline="Tents")
     ada = site.signed_in()
-    assert "to have the missing ads read" in site.visitor().get(ADDRESS + path).text
+    assert "to have them read now" in site.visitor().get(ADDRESS + path).text
 
     page = ada.get(ADDRESS + path).text
     [wanted] = re.findall(r'name="ads" value="([^"]*)"', page)

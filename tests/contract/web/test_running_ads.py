@@ -62,8 +62,7 @@ def select(browser, address, selector):
 def test_a_page_opens_with_its_year_and_a_mark_leads_to_its_ads(ada):
     address = f"/domains/{LAUNCHER}"
 
-    assert texts(ada, address, "h2")[0] == "53 running ads, up from about 28"
-    assert select(ada, address, ".year > p > .basis"), "the legend's line has no room for it"
+    assert texts(ada, address, "h2")[0].startswith("53 running ads, up from about 28 (daily")
     cells = texts(ada, address, ".as-table td")
     assert (cells[:3], cells[-3:]) == (["53", "28", "25"], ["28", "28", "0"])
     for domain, ads in ((LAUNCHER, "25 ads"), (STOPPED, "28 ads")):
@@ -192,10 +191,12 @@ def test_a_period_is_over_once_the_readers_own_date_has_passed_it(ada, site, *, 
 def test_a_page_says_once_what_the_second_number_is(ada):
     first, last = (day(archive_today() - timedelta(days)) for days in (59, 30))
 
-    for address in (f"/domains/{LAUNCHER}", "/lists/5", FORM):
+    [count] = texts(ada, f"/domains/{LAUNCHER}", "#running, .basis")
+    assert count.endswith(f"about 28 (daily average from {first.rpartition(' ')[0]} to {last})")
+    for address in ("/lists/5", FORM):
         scope = " All countries." if address == "/lists/5" else ""
         assert texts(ada, address, ".basis") == [
-            f"The second number is the daily average from {first} to {last}.{scope}"
+            f"Each count is compared with the daily average from {first} to {last}.{scope}"
         ]
 
 

@@ -1,0 +1,43 @@
+"""The other domains of a domain's advertisers, to which its page and the comparison page link."""
+
+from collections import Counter
+from collections.abc import Collection, Iterable, Sequence
+
+from sqlalchemy import Connection
+
+from ppcfetch.catalogue.domain_index import without_unlisted
+from ppcfetch.catalogue.payers import Payer
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.verdicts.rule import Verdict
+
+_SELECT_HIDDEN_ADVERTISERS = planned_once("""
+SELECT advertiser_id FROM advertisers WHERE advertiser_id = ANY(CAST(:ids AS text[])) AND hidden
+""")
+
+
+def rank_other_domains(advertisers: Iterable[Payer]) -> Sequence[tuple[DomainName, int]]:
+    """Return the advertisers' other domains, each with how many of these advertisers it has.
+
+    The domain with the most comes first. Among equals, those of earlier advertisers come first.
+    """
+    domains = (domain for advertiser in advertisers for domain in advertiser.elsewhere)
+    return Counter(domains).most_common()
+
+
+def read_related_domains(
+    connection: Connection, advertisers: Collection[Payer]
+) -> Sequence[DomainName]:
+    """Return the advertisers' other domains that a page may recommend, the closest first.
+
+    Unlisted domains are left out. An advertiser that is marked as "somebody else" adds no domain,
+    and neither does one whose name is hidden, because its domains could give the name away.
+    """
+    ids = [advertiser.advertiser_id for advertiser in advertisers]
+    hidden_ids = set(connection.scalars(_SELECT_HIDDEN_ADVERTISERS, {"ids": ids}))
+    ranked = rank_other_domains(
+        advertiser
+        for advertiser in advertisers
+        if advertiser.verdict is not Verdict.OTHER and advertiser.advertiser_id not in hidden_ids
+    )
+    return without_unlisted(connection, [domain.name for domain, _count in ranked])

@@ -1,0 +1,26 @@
+"""The first screen of a domain's page has its warnings and the beginning of its ads."""
+
+import pytest
+
+from tests.browser.test_site_in_a_browser import sign_in
+from tests.contract.web.test_adding_up import OWNER, PAGE, RESELLER, ads_of, check, read
+from tests.support.site import send
+
+
+@pytest.mark.proof
+def test_many_advertisers_and_a_warning_leave_room_for_the_ads(window, site, address):
+    dealers = [ads_of(f"AR{100 + number:020}", [20 + number])[0] for number in range(12)]
+    ads = [*ads_of(OWNER, range(9)), *dealers, *ads_of(RESELLER, [50], first=2)]
+    check(site, *ads)
+    read(site, *ads)
+    send(site.signed_in(), f"{PAGE}/verdicts", PAGE, advertiser=RESELLER, verdict="other")
+    page = window(1280)
+    sign_in(page, address)
+    page.goto(address + PAGE)
+
+    def top(selector):
+        return page.locator(selector).first.bounding_box()["y"]
+
+    assert top("#summary") < top("#warnings") < top(".ad") < 800
+    page.set_viewport_size({"width": 390, "height": 800})
+    assert top("#warnings") < top(".ad") < top("#latest")

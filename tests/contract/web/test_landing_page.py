@@ -1,0 +1,207 @@
+"""A domain's page answers a visitor in one sentence, and leads on to ads and to other domains."""
+
+from datetime import timedelta
+
+import pytest
+
+from ppcfetch.days import archive_day, archive_today
+from ppcfetch.words import day
+from tests.contract.pages_rig import fetched, lease_of, page, walk
+from tests.contract.web.test_adding_up import (
+    AGENCY,
+    ENDED,
+    OWNER,
+    PAGE,
+    RESELLER,
+    RUNNING,
+    SHOP,
+    ads_of,
+    check,
+    read,
+)
+from tests.contract.web.test_offers import ago, texts
+from tests.contract.web.test_running_ads import select
+from tests.support.site import ADA, PASSWORD, send
+
+
+def summary(site, query=""):
+    """Return the opening sentence, which the description and the link preview must repeat."""
+    places = "meta[name=description], meta[property='og:description'], #summary"
+    description, preview, sentence = select(site.visitor(), PAGE + query, places)
+    assert description["content"] == preview["content"] == sentence.text
+    return sentence.text
+
+
+def days_ago(days):
+    return day(archive_day(ago(days)))
+
+
+def test_the_sentence_counts_all_running_ads_whatever_the_filters(site):
+    check(site, *RUNNING, *ENDED)
+    sentence = "2 advertisers run 13 Google ads to oak.example; 20 ads are on record"
+
+    assert summary(site) == summary(site, "?format=video&country=DE") == f"{sentence}."
+    assert summary(site.variant(only_country="NL")) == (
+        f"{sentence} (counting only ads that were shown in the Netherlands at some time)."
+    )
+    assert summary(site.variant(stale_window=timedelta(0))).startswith(f"On {days_ago(0)}, 2 adv")
+
+
+@pytest.mark.parametrize(
+    ("ads", "checked", "sentence"),
+    [
+        ([0], 0, "1 advertiser runs 1 Google ad to {shop}; 1 ad is on record."),
+        ([6, 6], 6, "On {day}, 1 advertiser ran 2 Google ads to {shop}; 2 ads are on record."),
+        ([50], 0, "The archive shows no running Google ads to {shop}; 1 ad is on record."),
+        (
+            [50],
+            6,
+            "On {day}, the archive showed no running Google ads to {shop}; 1 ad is on record.",
+        ),
+        ([], 0, "The archive lists no Google ads to {shop}."),
+        ([], 6, "On {day}, the archive listed no Google ads to {shop}."),
+    ],
+)
+def test_the_sentence_dates_an_old_check(site, ads, checked, sentence):
+    """`ads` has the days since each ad was last shown."""
+    stored = [ads_of(OWNER, [number], last=last)[0] for number, last in enumerate(ads)]
+    check(site, *stored, at=ago(checked) if checked else None)
+
+    assert summary(site.variant(invented=False)) == sentence.format(
+        shop=SHOP, day=days_ago(checked)
+    )
+
+
+def test_the_sentence_claims_no_more_than_was_read(site):
+    assert summary(site) == "It is not known yet who runs Google ads to oak.example."
+
+    walk(site.engine, lease_of(site.engine, SHOP), [page(*RUNNING)])
+    assert summary(site) == (
+        f"On {days_ago(0)}, at least 2 advertisers ran at least 13 Google ads to oak.example;"
+        " 13 ads are on record so far."
+    )
+    assert summary(site, f"?on={archive_day(ago(9))}").startswith("It is not known how many")
+
+    site.run(
+        "UPDATE domains SET early_count = 9, early_count_day = :day, is_early_count_exact = true",
+        day=archive_day(ago(5)),
+    )
+    assert summary(site).startswith(f"On {days_ago(5)}, 9 Google ads ran to oak.example;")
+
+
+def test_the_sentence_of_a_past_day_is_about_that_day(site):
+    check(site, *ads_of(OWNER, range(4), last=6), *ads_of(AGENCY, [9], last=50), at=ago(6))
+
+    def on(days):
+        sentence = summary(site, f"?on={archive_today() - timedelta(days)}")
+        return sentence.removesuffix("; 5 ads are on record today.")
+
+    assert on(100) == f"On {days_ago(100)}, about 5 Google ads ran to {SHOP}"
+    assert on(300) == f"No Google ads are known to have run to {SHOP} on {days_ago(300)}"
+    assert on(500) == f"It is not known how many Google ads ran to {SHOP} on {days_ago(500)}"
+    assert on(2) == f"On {days_ago(6)}, 4 Google ads ran to {SHOP}", "the last check"
+
+
+@pytest.mark.parametrize(("advertisers", "rest"), [(8, []), (9, ["1 more advertiser"])])
+def test_who_pays_names_eight_advertisers(site, advertisers, rest):
+    check(site, *(ads_of(f"AR{100 + n:020}", [n])[0] for n in range(advertisers)))
+
+    names = texts(site.visitor(), PAGE, ".payers li > :first-child")
+
+    assert names == [*(f"Dealer {100 + n}" for n in range(8)), *rest]
+
+
+def related(browser):
+    return texts(browser, PAGE, "#related a")
+
+
+def test_other_domains_are_linked_unless_they_must_stay_out_of_sight(site):
+    check(site, *RUNNING, *ENDED)
+    for number, (advertiser, name) in enumerate(
+        [(OWNER, "yew"), (AGENCY, "elm"), (RESELLER, "ash")]
+    ):
+        fetched(site.engine, *ads_of(advertiser, [100 + number]), domain=f"{name}.example")
+    visitor, closed = site.variant(public=True).visitor(), site.variant(public=False)
+    ada = closed.signed_in()
+    assert related(visitor) == related(ada) == ["yew.example", "elm.example", "ash.example"]
+    assert "elm.example" not in closed.visitor().get(PAGE).text
+
+    send(ada, f"{PAGE}/verdicts", PAGE, advertiser=RESELLER, verdict="other")
+    assert related(ada) == ["yew.example", "elm.example"]
+    assert "ash.example" in related(visitor), "a user's verdict is private"
+
+    site.run("INSERT INTO unlisted_domains (domain) VALUES ('yew.example')")
+    assert related(visitor) == ["elm.example", "ash.example"], "although the page was cached"
+    site.run("DELETE FROM unlisted_domains")
+    assert "yew.example" in related(visitor)
+
+    site.run("UPDATE advertisers SET hidden = true WHERE advertiser_id = :id", id=AGENCY)
+    assert related(visitor) == ["yew.example", "ash.example"]
+    assert "Bright Media" not in visitor.get(PAGE).text
+
+
+def test_a_ninth_other_domain_is_mentioned(site):
+    check(site, *RUNNING)
+    ada = site.signed_in()
+    for number in range(8):
+        fetched(site.engine, *ads_of(OWNER, [100 + number]), domain=f"shop-{number}.example")
+    assert (len(related(ada)), texts(ada, PAGE, "#related p")) == (8, [])
+
+    fetched(site.engine, *ads_of(OWNER, [200]), domain="ninth.example")
+
+    assert len(related(ada)) == 8
+    assert texts(ada, PAGE, "#related p") == ["There are more on the pages of the advertisers."]
+
+
+def test_a_warning_without_recent_news_is_above_the_chart(site):
+    check(site, *RUNNING)
+    ada = site.signed_in()
+    assert not select(ada, PAGE, "#somebody-else")
+
+    send(ada, f"{PAGE}/verdicts", PAGE, advertiser=AGENCY, verdict="other")
+
+    assert texts(ada, PAGE, "#somebody-else:has(+ .overview)") == [
+        "1 advertiser is marked as somebody else."
+    ]
+
+
+def test_a_visitor_signs_in_to_watch_and_returns(site):
+    check(site, *RUNNING)
+    visitor = site.visitor()
+    [offer] = select(visitor, PAGE, "#sign-in-to-watch")
+
+    response = send(visitor, offer["href"], email=str(ADA.email), password=PASSWORD)
+
+    assert response.location == PAGE
+    assert texts(visitor, PAGE, "#watch, #sign-in-to-watch") == ["Watch as a rival"]
+
+
+@pytest.mark.parametrize("address", [PAGE, f"{PAGE}/ads", f"/advertisers/{OWNER}"])
+def test_blank_cards_are_explained_first_and_lead_to_the_archive(site, address):
+    check(site, *RUNNING[:2])
+    visitor = site.variant(archive_site="https://archive.example").visitor()
+    jobs = site.run("SELECT id FROM jobs")
+
+    assert texts(visitor, address, ".unread:has(+ .ads) a") == ["Sign in"]
+    links = select(visitor, address, ".ad a[href^='https://archive.example/']")
+    assert len(links) == len(select(visitor, address, ".ad")) > 0
+    assert not select(visitor, address, "[hx-post]")
+    assert site.run("SELECT id FROM jobs") == jobs
+
+    read(site, *RUNNING[:2])
+    assert not select(visitor, address, ".unread, .ad a[href^='https://archive.example/']")
+
+
+def test_visitors_are_offered_only_countries_and_platforms_with_ads(site):
+    check(site, *RUNNING[:1])
+    visitor, ada = site.visitor(), site.signed_in()
+    platforms, countries = ".facets a[href*='platform=']", "#country option"
+    assert not select(visitor, PAGE, f"{platforms}, {countries}")
+
+    eleven = ["AT", "BE", "CH", "DE", "DK", "ES", "FI", "FR", "IT", "NL", "SE"]
+    site.say(RUNNING[0], domain=SHOP, headline="Sofas", countries=eleven, platforms=["youtube"])
+
+    assert [option["value"] for option in select(visitor, PAGE, countries)] == ["", *eleven]
+    assert texts(visitor, PAGE, platforms) == ["YouTube 1"]
+    assert "Japan" in texts(ada, PAGE, countries)
+    assert len(select(ada, PAGE, platforms)) > 1

@@ -1,0 +1,134 @@
+"""The sentence that opens a domain's page, and describes the page in searches and link previews.
+
+For example: "2 advertisers run 116 Google ads to shop.example; 702 ads are on record." The sentence
+is also read without the page, so it says by itself if its count is old, incomplete or estimated.
+"""
+
+from dataclasses import dataclass
+from datetime import date, timedelta
+
+from ppcfetch.activity.comparison import compare
+from ppcfetch.archive.only_country import country_phrase
+from ppcfetch.catalogue.views import DomainPage
+from ppcfetch.days import archive_day
+from ppcfetch.reporting.reports.period import Period
+from ppcfetch.words import _, day, plural
+
+
+@dataclass(frozen=True, slots=True)
+class _RunningCount:
+    ads: int
+    day: date
+    is_lower_bound: bool
+
+
+def summarize(
+    page: DomainPage, *, past_day: date | None, stale_window: timedelta, only_country: str | None
+) -> str:
+    """Return one sentence on who runs how many Google ads to the page's domain.
+
+    `past_day` is the day that the reader has chosen to look back at. `only_country` is the country
+    to which the whole site is limited. The gallery's filters do not change the sentence.
+    """
+    if not (page.ads or page.complete):
+        return _("It is not known yet who runs Google ads to {}.").format(page.title)
+    is_stale = page.freshness.is_stale(page.now, stale_window)
+    if page.ads:
+        running = _describe_running(page, past_day, is_stale=is_stale)
+        sentence = f"{running}; {_describe_stored(page, past_day)}"
+    else:
+        sentence = _describe_empty_archive(page, is_stale=is_stale)
+    if only_country:
+        scope = _(" (counting only ads that were shown in {} at some time)")
+        sentence += scope.format(country_phrase(only_country))
+    return f"{sentence[0].upper()}{sentence[1:]}."
+
+
+def _describe_empty_archive(page: DomainPage, *, is_stale: bool) -> str:
+    checked_on = archive_day(page.freshness.checked_at or page.now)
+    if is_stale or _is_before_yesterday(checked_on, page):
+        return _("on {}, the archive listed no Google ads to {}").format(
+            day(checked_on), page.title
+        )
+    return _("the archive lists no Google ads to {}").format(page.title)
+
+
+def _describe_running(page: DomainPage, past_day: date | None, *, is_stale: bool) -> str:
+    count = _latest_count(page)
+    if past_day and (count is None or past_day < count.day):
+        return _describe_past_day(page, past_day)
+    if count is None:
+        return _("it is not known how many Google ads run to {}").format(page.title)
+    is_current = not (past_day or is_stale or _is_before_yesterday(count.day, page))
+    if not is_current or _count_advertisers(page, count) is None:
+        return _("on {}, {}").format(day(count.day), _describe_count(page, count, is_past=True))
+    return _describe_count(page, count, is_past=False)
+
+
+def _latest_count(page: DomainPage) -> _RunningCount | None:
+    """Return the number of running ads that the page shows above its chart, if there is one."""
+    if activity := page.activity:
+        period = Period.until(archive_day(page.now))
+        is_lower_bound = compare(activity, period.first, period.last).is_lower_bound
+        return _RunningCount(activity.running_ads, activity.checked_on, is_lower_bound)
+    if early := page.early_count:
+        return _RunningCount(early.ads, early.day, is_lower_bound=not early.is_exact)
+    if page.as_of and page.as_of.running and page.as_of.running.total:
+        return _RunningCount(page.as_of.running.total, page.as_of.day, is_lower_bound=True)
+    return None
+
+
+def _describe_count(page: DomainPage, count: _RunningCount, *, is_past: bool) -> str:
+    if not count.ads:
+        # The archive hides some ads, so the sentence must not say that nobody advertises.
+        if is_past:
+            return _("the archive showed no running Google ads to {}").format(page.title)
+        return _("the archive shows no running Google ads to {}").format(page.title)
+    qualifier = _("at least ") if count.is_lower_bound else ""
+    ads = qualifier + _count_google_ads(count.ads)
+    advertisers = _count_advertisers(page, count)
+    if advertisers is None:
+        return _("{} ran to {}").format(ads, page.title)
+    if is_past:
+        subject = plural(advertisers, "{} advertiser ran", "{} advertisers ran")
+    else:
+        subject = plural(advertisers, "{} advertiser runs", "{} advertisers run")
+    return _("{} {} to {}").format(qualifier + subject, ads, page.title)
+
+
+def _count_advertisers(page: DomainPage, count: _RunningCount) -> int | None:
+    """Return how many advertisers run the counted ads, or None if that is not known.
+
+    An early count is stored without its advertisers, and the page of a past day reads none.
+    """
+    running = page.as_of.running if page.as_of else None
+    return len(running.by_advertiser) if running and running.total == count.ads else None
+
+
+def _describe_past_day(page: DomainPage, past_day: date) -> str:
+    """Describe a day before the last check. Its count is inferred from the dates of the ads."""
+    ads = page.activity.running_on(past_day) if page.activity else None
+    if ads is None:
+        return _("it is not known how many Google ads ran to {} on {}").format(
+            page.title, day(past_day)
+        )
+    if not ads:
+        return _("no Google ads are known to have run to {} on {}").format(
+            page.title, day(past_day)
+        )
+    return _("on {}, about {} ran to {}").format(day(past_day), _count_google_ads(ads), page.title)
+
+
+def _describe_stored(page: DomainPage, past_day: date | None) -> str:
+    stored = plural(page.ads, "{} ad is on record", "{} ads are on record")
+    if not page.complete:
+        return _("{} so far").format(stored)
+    return _("{} today").format(stored) if past_day else stored
+
+
+def _count_google_ads(ads: int) -> str:
+    return plural(ads, "{} Google ad", "{} Google ads")
+
+
+def _is_before_yesterday(counted_on: date, page: DomainPage) -> bool:
+    return (archive_day(page.now) - counted_on).days > 1
