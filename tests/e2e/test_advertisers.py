@@ -131,11 +131,12 @@ def test_its_pages_count_for_the_budget_and_it_is_watched_by_name(deployment):
     deployment.settings["PPCFETCH_PAGES_PER_DAY"] = "1"
     deployment.start_worker()
     ann = deployment.visitor()
+    opened_before = ann.get(f"/domains/{BRAND}")
     ann.press(PAGE, "refresh")
     deployment.wait_for_end(RESELLER)
     ann.press(PAGE, "watch")
 
-    ann.refresh(BRAND)
+    ann.refresh(BRAND, opened_before)
 
     assert deployment.one("SELECT count(*) FROM fetches") == 1
     watchlist = ann.get("/watch")

@@ -55,7 +55,7 @@ def bar_for(
             bar = replace(bar, action=Action.STOP, label=_("Stop and keep results"))
         elif user:
             bar = _with_joining(bar, page, latest, user=user, rest=rest)
-        bar = _with_refusal(bar, refusal)
+        bar = with_refusal(bar, refusal)
     else:
         bar = _with_previews(ended_bar(page, latest, window, outcome), page)
         bar = _with_button(bar, page, window, user)
@@ -91,7 +91,7 @@ def _with_promotion(bar: Bar, page: DomainPage, window: timedelta, user: User | 
     return replace(bar, action=Action.CHECK, label=_("Check now"), submits=submits)
 
 
-def _with_refusal(bar: Bar, refusal: str) -> Bar:
+def with_refusal(bar: Bar, refusal: str) -> Bar:
     """Give the reason in place of a button that would change nothing."""
     if not refusal or bar.action is not Action.CHECK:
         return bar

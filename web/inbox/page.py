@@ -115,7 +115,7 @@ def show() -> str:
         sends_mail=site().sends_mail,
         full_alerts=read(read_full_alerts, user),
         most_pages=site().pages_per_day,
-        pages_read=read(pages_read, user) if site().pages_per_day else 0,
+        pages_read=read(pages_read, user, site().pages_per_day) if site().pages_per_day else 0,
         schedule=every,
         examples=[DomainName(example) for example in site().examples],
         title=_title(selection, since, now),

@@ -1,4 +1,4 @@
-"""What pages say about the searches that an action will cost. Empty without a provider."""
+"""What pages say about the searches that an action will cost, and about allowances."""
 
 from collections.abc import Collection
 from dataclasses import dataclass
@@ -8,8 +8,8 @@ from ppcfetch.archive.pace import read_ordinary_searches
 from ppcfetch.archive.postgres.quota import Quota, read_quota
 from ppcfetch.archive.sources.source import Feature
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.fetching.refresh.postgres.budget import describe_next_check, describe_used_allowance
 from ppcfetch.fetching.refresh.postgres.spending import read_allowance
-from ppcfetch.fetching.refresh.price import describe_price
 from ppcfetch.tracking.brands.suspects import MAX_CHECKED
 from ppcfetch.tracking.lists.rows import Standing, domains_of_list, read_list_rows
 from ppcfetch.tracking.shares.cost import read_cost
@@ -63,6 +63,22 @@ def allowance_left(ordinary: int) -> int | None:
     return read(read_allowance, quota, user.id, site().pages_per_day).left(ordinary)
 
 
+def allowance_refusal(list_owner: int | None = None) -> str:
+    """Return what a page says in place of a button once the daily allowance is used up.
+
+    That is the user's own allowance, or for the checks of a list, its owner's.
+    """
+    read, user, per_day = services().catalogue.read, current_user(), site().pages_per_day
+    if user is None or per_day is None:
+        return ""
+    payer = list_owner or user.id
+    refusal = read(describe_used_allowance, payer, per_day)
+    if payer == user.id or not refusal:
+        return refusal
+    next_check = read(describe_next_check, payer, per_day)
+    return _("The list’s owner has used up their daily allowance. {}").format(next_check)
+
+
 def describe_allowance(left: int | None, needed: int) -> str:
     """Return who may agree to a price, if the person's own allowance does not cover it."""
     if left is None or left >= needed:
@@ -99,7 +115,7 @@ def quote_for(
     if not cost.searches:
         return None
     ordinary = read(read_ordinary_searches)
-    parts = [_("This costs {}.").format(describe_price(cost.searches, cost.ceiling))]
+    parts = [_("This costs {}.").format(cost.describe())]
     if cost.unknown:
         new = _(
             "A new domain counts as one. It takes one for every 100 ads, and stops at {} to ask."
@@ -144,9 +160,10 @@ def cost_of_alert(domain: DomainName) -> str:
     own = _(
         "Each day this costs {} for your domain, and at least one for each of up to {} suspects."
     )
-    searches = count_searches(
-        read(read_cost, [domain], None, site().reach.without_full_checks).searches
-    )
+    cost = read(read_cost, [domain], None, site().reach.without_full_checks)
+    searches = count_searches(cost.searches)
+    if cost.unknown:
+        searches = _("at least {}").format(searches)
     parts = [own.format(searches, number(MAX_CHECKED))]
     if source.offers(Feature.NAME_SEARCH):
         parts.append(_("Searching for look-alikes takes one to four more for each word."))

@@ -23,7 +23,7 @@ from web.http.visitor import may_browse, services, site
 from web.pages.pictures import picture_address
 from web.rendering.agreements import first_checks_of, watch_limit
 from web.rendering.charts import staircase, step_labels
-from web.rendering.costs import cost_of_alert, quote_for, quote_for_list
+from web.rendering.costs import allowance_refusal, cost_of_alert, quote_for, quote_for_list
 from web.rendering.formatting import (
     ad_text,
     archive_ad,
@@ -77,6 +77,7 @@ def install(app: Flask) -> None:
         cost_of_alert=cost_of_alert,
         first_checks_of=first_checks_of,
         watch_limit=watch_limit,
+        allowance_refusal=allowance_refusal,
         quote_for=quote_for,
         quote_for_list=quote_for_list,
         language_tag=language_tag,

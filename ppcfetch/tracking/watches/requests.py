@@ -11,9 +11,8 @@ from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import Fetch, FetchReason, WalkScope
 from ppcfetch.fetching.refresh.import_domains import request_domains
-from ppcfetch.fetching.refresh.postgres.budget import BudgetUsed
+from ppcfetch.fetching.refresh.postgres.budget import BudgetUsed, describe_next_check
 from ppcfetch.fetching.refresh.postgres.bulk_request import BulkRequest, PostgresImports
-from ppcfetch.fetching.refresh.price import describe_price
 from ppcfetch.fetching.refresh.request import AlreadyFresh, Fetches, Request, request_refresh
 from ppcfetch.queue.ports import Publisher
 from ppcfetch.tracking.lists.cancelling import requester_of
@@ -165,9 +164,9 @@ class Requests:
         except BudgetUsed:
             if owner == user_id:
                 raise
-            raise BudgetUsed(
-                _("This list’s checks count against its owner’s allowance, which is used up.")
-            ) from None
+            used = _("This list’s checks count against its owner’s allowance, which is used up.")
+            next_check = self.catalogue.read(describe_next_check, owner, self.pages_per_day)
+            raise BudgetUsed(f"{used} {next_check}".rstrip()) from None
 
     def _request(self, domains: Sequence[DomainName], wish: BulkRequest) -> None:
         request_domains(domains, wish, imports=self.imports, publisher=self.publisher)
@@ -187,5 +186,5 @@ class Requests:
         is_covered = cost.ceiling <= (self.accepts or 0)
         if not is_covered and cost.searches > read(read_ordinary_searches):
             words = _("No check was started: that now costs {}, which you have not agreed to yet.")
-            raise BudgetUsed(words.format(describe_price(cost.searches, cost.ceiling)))
+            raise BudgetUsed(words.format(cost.describe()))
         return is_covered

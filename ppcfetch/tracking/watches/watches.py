@@ -106,7 +106,8 @@ WITH due AS (
         AND NOT CAST(:waiting AS jsonb) ? (user_id || ' ' || domain)
 ), room AS MATERIALIZED (
     SELECT user_id, CASE WHEN CAST(:pages AS bigint) IS NULL THEN :count ELSE (
-        SELECT least(:pages - pages, :count - active) FROM ({pages_used("due.user_id")}) used
+        SELECT least(:pages - pages, :count - active)
+        FROM ({pages_used("due.user_id", ":pages")}) used
     ) END AS checks
     FROM due WHERE turn = 1
 ), charged AS (

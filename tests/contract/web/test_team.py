@@ -325,11 +325,12 @@ def test_a_colleagues_checks_of_a_list_are_charged_to_its_owner(team):
 
 @pytest.mark.quick
 def test_a_colleague_is_told_that_the_owners_allowance_is_used_up(team):
-    bob = team.variant(pages_per_day=5).signed_in(BOB)
+    bob = team.variant(pages_per_day=1).signed_in(BOB)
 
     send(bob, "/lists/5/add", "/account", domains="added.example")
 
     assert "its owner’s allowance, which is used up" in bob.get("/lists/5").text
+    assert "their daily allowance. The next check is possible on" in bob.get("/lists/5").text
 
 
 def test_the_label_of_a_csv_address_says_that_it_serves_any_period(team):

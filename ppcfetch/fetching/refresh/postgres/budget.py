@@ -1,34 +1,63 @@
-"""A person's limits: the pages of the archive in a day, and the checks at once."""
+"""A person's limits: the pages of the archive in a day, and the checks at once.
+
+The daily allowance is a sum of charges. A charge is the pages of one check or other search, and
+counts for 24 hours from its request. Where searches are not billed, a look-up is charged with at
+most a quarter of the allowance: with 200 pages a day, a look-up of 251 pages counts as 50.
+"""
+
+from collections.abc import Iterable
+from datetime import UTC, datetime, timedelta
 
 from sqlalchemy import Connection, text
 
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.fetching.refresh.postgres.spending import LIMIT_CODES
 from ppcfetch.fetching.refresh.request import TooManyActive
-from ppcfetch.words import _, number, plural
+from ppcfetch.words import _, moment, plural
 
-_OTHER_PAGES = """((
-    SELECT count(*) FROM suggestion_requests AS searched
-    WHERE searched.user_id = {0} AND charged AND searched.asked_at > now() - interval '1 day'
-) + (
-    SELECT CAST(coalesce(sum(greatest(looked.pages, 1)), 0) AS bigint) FROM jobs AS looked
-    WHERE looked.kind = 'countries' AND looked.task ->> 'person' = CAST(CAST({0} AS bigint) AS text)
-        AND looked.created_at > now() - interval '1 day'
-) + (
-    SELECT CAST(coalesce(sum(least(greatest(promoted.pages, 1), 20)), 0) AS bigint)
-    FROM fetches AS promoted
-    WHERE promoted.promoted_by = {0} AND promoted.promoted_at > now() - interval '1 day'
-        AND promoted.asked_by IS DISTINCT FROM promoted.promoted_by
-))"""
-"""One for each name search, and the pages of countries, of platforms and of promoted checks.
+# The most that one look-up is charged with. It is null for no limit, which `least` ignores.
+_LOOK_UP_LIMIT = """(
+    SELECT greatest(CAST({per_day} AS bigint) / 4, 1)
+    WHERE CAST({per_day} AS bigint) IS NOT NULL AND NOT EXISTS (SELECT FROM quota)
+)"""
 
-A promoted check counts with at most 20 pages, because the person cannot stop the rest.
-"""
+# One row for each charge: the person's checks (active ones however old), name searches, look-ups of
+# countries and platforms, and checks of others that the person has promoted. A promoted check
+# counts with at most 20 pages, because the person cannot stop the rest.
+_CHARGES = f"""
+SELECT asked_at AS charged_at, state = 'active' AS is_active,
+    least(own.pages, CASE WHEN reason = 'person' THEN {_LOOK_UP_LIMIT} END) AS pages
+FROM fetches AS own
+WHERE asked_by = {{person}} AND (state = 'active' OR asked_at > now() - interval '1 day')
+UNION ALL
+SELECT searched.asked_at, false, 1 FROM suggestion_requests AS searched
+WHERE searched.user_id = {{person}} AND charged AND searched.asked_at > now() - interval '1 day'
+UNION ALL
+SELECT looked.created_at, false, greatest(looked.pages, 1) FROM jobs AS looked
+WHERE looked.kind = 'countries'
+    AND looked.task ->> 'person' = CAST(CAST({{person}} AS bigint) AS text)
+    AND looked.created_at > now() - interval '1 day'
+UNION ALL
+SELECT promoted.promoted_at, false, least(greatest(promoted.pages, 1), 20, {_LOOK_UP_LIMIT})
+FROM fetches AS promoted
+WHERE promoted.promoted_by = {{person}} AND promoted.promoted_at > now() - interval '1 day'
+    AND promoted.asked_by IS DISTINCT FROM promoted.promoted_by
+"""  # noqa: S608 -- our own text
 
-_READ = text(f"""
-SELECT CAST(coalesce(sum(pages), 0) AS bigint) + {_OTHER_PAGES.format(":user")} FROM fetches
-WHERE asked_by = :user AND asked_at > statement_timestamp() - interval '1 day'
+_TODAYS_CHARGES = text(f"""
+SELECT charged_at, pages FROM ({_CHARGES.format(person=":user", per_day=":per_day")}) charges
+WHERE pages > 0 AND charged_at > now() - interval '1 day'
 """)  # noqa: S608 -- our own text
+
+_TODAYS_PAGES = text(f"""
+SELECT CAST(coalesce(sum(pages), 0) AS bigint) FROM ({_TODAYS_CHARGES.text}) today
+""")  # noqa: S608 -- our own text
+
+_TODAYS_BILLED_SEARCHES = text("""
+SELECT sent_at, searches FROM spending
+WHERE user_id = :user AND sent_at BETWEEN now() - interval '1 day' AND now()
+    AND EXISTS (SELECT FROM quota)
+""")
 
 # A check that the person has withdrawn from no longer counts here, but its pages count for the day.
 # A promoted check goes on for its list or import, so it counts while it keeps its better place.
@@ -56,26 +85,26 @@ class BudgetUsed(NotAllowedNow):
     """The person has had all pages of the day read."""
 
 
-def pages_read(connection: Connection, user_id: int) -> int:
-    """Return how many pages were read within a day for a person's checks and other searches."""
-    found: int = connection.execute(_READ, {"user": user_id}).scalar_one()
-    return found
+def pages_read(connection: Connection, user_id: int, per_day: int | None = None) -> int:
+    """Return how many pages of the last 24 hours count against an allowance of `per_day`.
+
+    Without `per_day`, every look-up counts in full.
+    """
+    values = {"user": user_id, "per_day": per_day}
+    pages: int = connection.execute(_TODAYS_PAGES, values).scalar_one()
+    return pages
 
 
-def pages_used(person: str) -> str:
+def pages_used(person: str, per_day: str = "NULL") -> str:
     """Return a query of a person's `active` checks, and the `pages` that count against the budget.
 
-    A check that has not begun counts as the one page that it needs at least.
+    The arguments are SQL for the person's ID and daily allowance. A check that has not begun counts
+    as the one page that it needs at least.
     """
     return f"""
-    SELECT count(*) FILTER (WHERE is_busy) AS active,
-        CAST(coalesce(sum(greatest(pages, CAST(is_busy AS int))), 0) AS bigint)
-            + {_OTHER_PAGES.format(person)} AS pages
-    FROM (
-        SELECT pages, state = 'active' AS is_busy FROM fetches
-        WHERE asked_by = {person} AND (state = 'active' OR asked_at > now() - interval '1 day')
-        OFFSET 0
-    ) own
+    SELECT count(*) FILTER (WHERE is_active) AS active,
+        CAST(coalesce(sum(greatest(pages, CAST(is_active AS int))), 0) AS bigint) AS pages
+    FROM ({_CHARGES.format(person=person, per_day=per_day)}) charges
     """  # noqa: S608 -- our own text
 
 
@@ -83,19 +112,59 @@ def checks_left(connection: Connection, user_id: int | None, most: int | None) -
     """Return how many more checks fit into a person's budget, None without a limit."""
     if user_id is None or most is None:
         return None
-    used: int = connection.execute(text(pages_used(":user")), {"user": user_id}).one().pages
+    statement = text(pages_used(":user", ":per_day"))
+    used: int = connection.execute(statement, {"user": user_id, "per_day": most}).one().pages
     return max(0, most - used)
 
 
 def keep_budget(connection: Connection, user_id: int | None, most: int | None) -> None:
     """Raise BudgetUsed if a person has no pages left; checks under way may still exceed it."""
-    if user_id is None or most is None or pages_read(connection, user_id) < most:
-        return
-    sentence = _(
-        "Your checks have read {} pages of the archive in the last 24 hours, the maximum. Please"
-        " try again later."
+    if refusal := describe_used_allowance(connection, user_id, most):
+        raise BudgetUsed(refusal)
+
+
+def describe_used_allowance(
+    connection: Connection, user_id: int | None, per_day: int | None
+) -> str:
+    """Say that a person has no pages left, and until when. Empty if they have some."""
+    if user_id is None or per_day is None or pages_read(connection, user_id, per_day) < per_day:
+        return ""
+    used = plural(
+        per_day,
+        "You have used {} page of the archive in 24 hours, the maximum.",
+        "You have used {} pages of the archive in 24 hours, the maximum.",
     )
-    raise BudgetUsed(sentence.format(number(most)))
+    return f"{used} {describe_next_check(connection, user_id, per_day)}".rstrip()
+
+
+def describe_next_check(connection: Connection, user_id: int | None, per_day: int | None) -> str:
+    """Say when a person's daily allowance has room again. Empty if it has room now.
+
+    At a provider, the billed searches must fit into the allowance as well as the pages. Checks that
+    are still running can make the time later.
+    """
+    if user_id is None or per_day is None:
+        return ""
+    values = {"user": user_id, "per_day": per_day}
+    times = [
+        _used_up_until(connection.execute(charges, values), per_day)
+        for charges in (_TODAYS_CHARGES, _TODAYS_BILLED_SEARCHES)
+    ]
+    until = max(filter(None, times), default=None)
+    if until is None:
+        return ""
+    next_minute = until + timedelta(minutes=1)  # `moment` drops the seconds.
+    return _("The next check is possible on {}.").format(moment(next_minute))
+
+
+def _used_up_until(charges: Iterable[tuple[datetime, int]], per_day: int) -> datetime | None:
+    """Return when enough charges have expired to leave room; None if there is room now."""
+    total = 0
+    for charged_at, amount in sorted(charges, reverse=True):
+        total += amount
+        if total >= per_day:
+            return charged_at.astimezone(UTC) + timedelta(days=1)
+    return None
 
 
 def limit_reached(

@@ -134,6 +134,7 @@ def test_nobody_can_have_more_pages_read_in_a_day_than_the_budget(postgres: Real
     [(job, _)] = postgres.ask("one.example", who=7).jobs
     lease = postgres.lease(job)
     postgres.write(postgres.step(lease, ArchivePage((), "next", None)))
+    postgres.run("UPDATE fetches SET reason = 'import'")  # A list's check counts in full.
     wish = BulkRequest(FetchReason.IMPORT, DAY, "lists:7", asked_by=7, pages_per_day=2)
 
     assert not postgres.ask("two.example", who=7, pages_per_day=3).joined
