@@ -88,6 +88,16 @@ class DomainName:
         return self.name
 
 
+def subdomain_in(text: str) -> str | None:
+    """Return the host in a name or link if it is a subdomain, such as ``help.shop.example``.
+
+    ``www.shop.example`` is only another name for the whole site. Raises: InvalidDomain.
+    """
+    host = _ascii(_host(text))
+    domain = _registrable(host)
+    return None if host in {domain, f"www.{domain}"} else host
+
+
 def _host(text: str) -> str:
     """Return the host in a name or a link."""
     text = unwrapped(_BEFORE.sub("", text.strip().strip(_AROUND).strip()))

@@ -33,6 +33,7 @@ from ppcfetch.reporting.reports.logos import LOGO_RULE
 from ppcfetch.words import _
 from web.http.forms import SAFE_METHODS, ForeignForm, FormExpired, NotOverHttps, OtherAccount
 from web.http.notes import Note, leave_note
+from web.http.pasted_links import address_without_stray_ending
 from web.http.problems import InvalidQuestion, problem
 from web.http.responses import request_id
 from web.http.return_path import here
@@ -85,6 +86,9 @@ def install(app: Flask, forms: Mapping[str, Form]) -> None:
         status = _status_of(error)
         if is_api():
             return _for_program(status, error)
+        if _is_broken_link(status) and (address := address_without_stray_ending()):
+            keep_private()  # It may be a secret link.
+            return redirect(address, HTTPStatus.MOVED_PERMANENTLY)
         text = _reason(error) or _usual(status)[1]
         _log(status, error)
         _settle_user(status)
@@ -102,6 +106,11 @@ def install(app: Flask, forms: Mapping[str, Form]) -> None:
         return response
 
     app.register_error_handler(Exception, answer)
+
+
+def _is_broken_link(status: int) -> bool:
+    is_wrong_address = status in {HTTPStatus.BAD_REQUEST, HTTPStatus.NOT_FOUND}
+    return is_wrong_address and request.method in SAFE_METHODS
 
 
 def _for_program(status: int, error: Exception) -> Answer:

@@ -3,10 +3,11 @@
 People stay on the page that they sent a form from; the note reaches it in a signed cookie.
 """
 
+from contextlib import suppress
 from dataclasses import astuple, dataclass
 from datetime import timedelta
 
-from flask import Flask, Response, g
+from flask import Flask, Response, g, request
 from itsdangerous import BadSignature, URLSafeSerializer
 from werkzeug.wrappers import Response as Answer
 
@@ -36,11 +37,20 @@ def take_note() -> Note | None:
     given = cookie(COOKIE)
     if not given:
         return None
-    g.note_taken = True
+    g.note_taken = given
     try:
         return Note(*_signer().loads(given))
     except BadSignature:
         return None
+
+
+def repeat_note(response: Answer) -> None:
+    """Show a page's note again, after the page has submitted a form before anybody could read it.
+
+    Such a form sends `g.note_taken`, the signed note, in its field `note`.
+    """
+    with suppress(BadSignature):
+        leave_note(response, Note(*_signer().loads(request.form.get("note", ""))))
 
 
 def install(app: Flask) -> None:

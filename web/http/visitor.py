@@ -1,6 +1,6 @@
 """Who sent the request: a session token in a cookie, and what this site was made with.
 
-Public pages look up the session only if there is a cookie, and never set one.
+Public pages look up the session only if there is a cookie, and set none but that of a note.
 """
 
 from datetime import timedelta

@@ -30,6 +30,7 @@ from ppcfetch.errors import InvalidDomain
 from ppcfetch.tracking.lists.search import search_for
 from ppcfetch.words import _, plural
 from web.domain_page.facets import Group, Option
+from web.domain_page.redirects import with_subdomain_note
 from web.http.visitor import current_user, may_browse, services, site
 from web.pages import blueprint
 from web.rendering.formatting import (
@@ -72,9 +73,14 @@ def search() -> str | Answer:
         catalogue.read(meant_instead, domain)
         or catalogue.read(is_advertiser_name, plain(typed, MAX_TYPED), domain)
     ):
-        return redirect(url_for("domains.show", domain=domain.name), HTTPStatus.SEE_OTHER)
+        return _redirect_to_domain(domain, typed)
     results = _look_up(typed)
     return _page(results, check=domain or _company(results), why=why)
+
+
+def _redirect_to_domain(domain: DomainName, typed: str) -> Answer:
+    response = redirect(url_for("domains.show", domain=domain.name), HTTPStatus.SEE_OTHER)
+    return with_subdomain_note(response, typed, domain)
 
 
 def _parse_typed(typed: str) -> DomainName:
@@ -126,7 +132,7 @@ def _open_domain(typed: str) -> str | Answer:
     except InvalidDomain as invalid:
         results = Results(SearchWords.parse(plain(typed, MAX_TYPED)))
         return _page(results, check=None, why=_why_no_domain(typed, invalid))
-    return redirect(url_for("domains.show", domain=domain.name), HTTPStatus.SEE_OTHER)
+    return _redirect_to_domain(domain, typed)
 
 
 def _of_archive(reference: ArchiveReference, typed: str) -> str | Answer:
