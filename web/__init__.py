@@ -54,7 +54,9 @@ def create_app(services: Services, site: SiteConfig, *, follows_origin: bool = F
     if follows_origin:
         origin.install(app, services.catalogue)
     visitor.install(app)
-    responses.install(app, https=site.https)
+    # HSTS binds a whole host and its subdomains. Under a path, they belong to another site.
+    sends_hsts = site.https and not site.prefix
+    responses.install(app, https=sends_hsts)
     outdated.install(app)
     double_clicks.install(app)
     permissions.install(app)
@@ -69,7 +71,7 @@ def create_app(services: Services, site: SiteConfig, *, follows_origin: bool = F
     rate_limits.install(app, site.limiter_storage)
     double_clicks.keep_answers(app)
     addresses = app.extensions["ppcfetch.assets"]
-    with_files = assets.StaticFiles(app.wsgi_app, addresses, https=site.https)
+    with_files = assets.StaticFiles(app.wsgi_app, addresses, https=sends_hsts)
     wrapped = prefix.UnderPrefix(with_files, site.prefix, app.url_map)
     hops = site.proxy_hops
     app.wsgi_app = ProxyFix(wrapped, x_for=hops, x_proto=hops, x_host=hops)  # type: ignore[method-assign]

@@ -86,6 +86,15 @@ def test_over_https_browsers_are_told_to_keep_using_it(site: Site) -> None:
     assert "Strict-Transport-Security" not in site.visitor().get("/").headers
 
 
+def test_under_a_path_the_other_site_decides_whether_its_host_needs_https(site: Site) -> None:
+    file = site.app.extensions["ppcfetch.assets"]["site.css"]
+    for prefix in ("", "/ppc"):
+        visitor = site.variant(https=True, address=f"https://localhost{prefix}").visitor()
+        for path in ("/", "/nothing", file):
+            headers = visitor.get(prefix + path).headers
+            assert ("Strict-Transport-Security" in headers) == (not prefix)
+
+
 @pytest.mark.quick
 def test_public_pages_set_no_cookie_and_look_up_no_session(site: Site, disconnected: Site) -> None:
     """The second site cannot look up sessions, and still serves visitors."""
