@@ -1,6 +1,7 @@
 """The lines of a text file, whatever program and country wrote it."""
 
 import codecs
+import re
 from collections import deque
 from collections.abc import Iterator
 from io import BufferedReader, RawIOBase, TextIOWrapper
@@ -22,8 +23,21 @@ _OTHER_FILES = {
     b"{\\rt": _("This is an RTF document. Copy its text and paste it, or save it as plain text."),
     b"\x89PNG": _("This is a picture. Only text and spreadsheets can be read."),
     b"\xff\xd8\xff": _("This is a picture. Only text and spreadsheets can be read."),
-    b"\x1f\x8b": _("This file is compressed. Unpack it first."),
 }
+UNPACK_FIRST = _("This file is compressed. Unpack it first.")
+_PACKED_FILE = re.compile(
+    rb"""
+    \x1f\x8b                # gzip
+    | BZh[1-9]1AY&SY        # bzip2
+    | \xfd7zXZ              # xz
+    | \x28\xb5\x2f\xfd      # Zstandard
+    | 7z\xbc\xaf            # 7-Zip
+    | Rar!\x1a              # RAR
+    | .{256}\x00ustar       # tar
+    """,
+    re.VERBOSE | re.DOTALL,
+)
+"""How packed files begin. A zip file may be a workbook, so the reader of workbooks judges it."""
 
 
 class NotText(PpcFetchError):
@@ -68,6 +82,8 @@ class TextLines:
 
     def __iter__(self) -> Iterator[str]:
         """Yield the lines."""
+        if _PACKED_FILE.match(self.peek()):
+            raise NotText(UNPACK_FIRST)
         beginning = self._source.peek(4)[:4]
         for magic, advice in _OTHER_FILES.items():
             if beginning.startswith(magic):

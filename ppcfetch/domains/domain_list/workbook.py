@@ -17,7 +17,7 @@ from ppcfetch.domains.domain_list import workbook_process
 from ppcfetch.domains.domain_list.free_text import may_have_domain
 from ppcfetch.domains.domain_list.rows import Row
 from ppcfetch.domains.domain_list.table import HEADERS, folded
-from ppcfetch.domains.list_text import NotText
+from ppcfetch.domains.list_text import UNPACK_FIRST, NotText
 from ppcfetch.words import _, number
 
 ZIP, OLD_EXCEL = b"PK\x03\x04", b"\xd0\xcf\x11\xe0"
@@ -33,6 +33,8 @@ _AS_XML = re.compile(
     rb"(?:\xef\xbb\xbf)?\s*(?:<\?[^>]*>\s*)*<(?:\w+:)?(?:Workbook|(?<=office:)document)\s"
 )
 """Excel's XML Spreadsheet 2003, and a flat OpenDocument file."""
+_DOCUMENT_PARTS = ("[content_types].xml", "xl/", "mimetype", "content.xml", "index/document.iwa")
+"""Names inside a zip file that mark it as a document of Microsoft Office, LibreOffice or Apple."""
 _ONE_AT_A_TIME = Lock()
 _UNREADABLE = _(
     "This file is damaged, or it is no workbook. Save the sheet as CSV first;"
@@ -61,8 +63,8 @@ def is_workbook(beginning: bytes) -> bool:
 
 def read_sheets(content: bytes) -> Sequence[Sheet]:
     """Return the sheets that are not empty. Raises: NotText, which names the limit or the cause."""
-    if content.startswith(ZIP) and _unpacked_size(content) > MAX_UNPACKED:
-        raise _too_large(_("{} MiB when unpacked").format(MAX_UNPACKED >> 20))
+    if content.startswith(ZIP):
+        _validate_zip(content)
     limits = map(str, (MAX_ROWS, MAX_UNPACKED, MAX_MEMORY))
     if not _ONE_AT_A_TIME.acquire(timeout=WAIT_SECONDS):
         raise NotText(_("Other workbooks are being read. Please try again in a minute."))
@@ -106,12 +108,17 @@ def _sheet(
     return Sheet(name, is_hidden, rows)
 
 
-def _unpacked_size(content: bytes) -> int:
+def _validate_zip(content: bytes) -> None:
+    """Raise NotText if a zip file is damaged, is no office document, or is too large."""
     try:
         with ZipFile(BytesIO(content)) as packed:
-            return sum(part.file_size for part in packed.infolist())
+            parts = packed.infolist()
     except (BadZipFile, ValueError, NotImplementedError):
         raise NotText(_UNREADABLE) from None
+    if not any(part.filename.lower().startswith(_DOCUMENT_PARTS) for part in parts):
+        raise NotText(UNPACK_FIRST)
+    if sum(part.file_size for part in parts) > MAX_UNPACKED:
+        raise _too_large(_("{} MiB when unpacked").format(MAX_UNPACKED >> 20))
 
 
 def _failure(code: int, said: bytes) -> NotText:

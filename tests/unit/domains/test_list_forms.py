@@ -1,7 +1,11 @@
 """Tables, workbooks and free text: every domain is found, and nothing else."""
 
+import bz2
 import csv
+import gzip
 import json
+import lzma
+import tarfile
 from email.message import EmailMessage
 from io import BytesIO, StringIO
 from pathlib import Path
@@ -302,6 +306,33 @@ def test_a_library_that_has_changed_is_logged_and_not_blamed_on_the_file(tmp_pat
         Read(xlsx(Sheet=[BOTH]))
 
     assert "no attribute 'SheetTypeEnum'" in logs[0]["error"]
+
+
+def zipped(name: str, size: int = 0) -> bytes:
+    file = BytesIO()
+    with ZipFile(file, "w") as packed:
+        packed.writestr(name, "")
+        packed.getinfo(name).file_size = size
+    return file.getvalue()
+
+
+def test_a_packed_list_must_be_unpacked_first():
+    files = [
+        zipped("top-1m.csv"),
+        zipped("top-10m.csv", size=129 << 20),
+        zipped("lists/shops.xlsx"),
+        tarfile.TarInfo("shops.csv").tobuf(),
+        *(module.compress(b"1,fir.example") for module in (bz2, gzip, lzma)),
+    ]
+    for file in files:
+        with pytest.raises(NotText, match="Unpack it first"):
+            Read(file)
+    assert Read("BZh9.example").domains == ["bzh9.example"]
+
+
+def test_nobody_is_told_to_unpack_a_word_document():
+    with pytest.raises(NotText, match="of a document, paste the text"):
+        Read(zipped("[Content_Types].xml"))
 
 
 def test_the_unpacked_size_is_checked_before_unpacking():
