@@ -23,8 +23,15 @@ PROMPT_SECONDS = 5
 """For connecting, and for statements that give the server nothing to do."""
 
 _TRANSACTION_TIMEOUT_SINCE = 170_000
-_NO_SLOT = ("too many connections", "too many clients", "connection slots", "no more connections")
-"""Errors of connecting have no SQLSTATE."""
+_NO_SLOT = (
+    "too many connections",
+    "too many clients",
+    "connection slots",
+    "no more connections",
+    "client connections exceeded",
+)
+"""What a full PostgreSQL or PgBouncer says. Errors of connecting have no SQLSTATE, so `doctor` asks
+for English messages."""
 
 _SERVER = b"SELECT pg_backend_pid(), extract(epoch FROM pg_postmaster_start_time())"
 _AT_WORK = b"""
@@ -84,8 +91,14 @@ class GuardedConnection(psycopg.Connection[Any]):
         connection = cls._to_first_host(parameters)
         try:
             connection._configure(settings, role)  # noqa: SLF001 - our own class
-        except psycopg.Error:
+        except psycopg.Error as error:
+            is_refused = connection.closed or isinstance(error, psycopg.OperationalError)
             connection.close()
+            if is_refused and error.sqlstate:
+                # A pooler may log in only for our first statement, and pass the refusal on with
+                # its SQLSTATE. Raise it without one, like every other failure to connect.
+                reason = f"{error.diag.severity}: {error.diag.message_primary} ({error.sqlstate})"
+                raise psycopg.OperationalError(reason) from error
             raise
         connection.autocommit = False
         return connection

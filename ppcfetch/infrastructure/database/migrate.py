@@ -77,7 +77,10 @@ def upgrade(
             with translated(), engine.connect() as connection:
                 who = connection.scalar(_IN_THE_WAY) or "another transaction"
             if not tries_left:
-                raise DatabaseUnavailable(f"the schema is as it was: {who} locks a table") from None
+                raise DatabaseUnavailable(
+                    f"the schema is as it was: {who} locks a table;"
+                    " let it finish, or stop the workers and try again"
+                ) from None
             structlog.get_logger().warning("upgrade.waits", who=who)
             time.sleep(patience)
         else:

@@ -1,5 +1,6 @@
 """What PostgreSQL says about itself, and whether it can work for us."""
 
+import re
 from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
@@ -15,10 +16,13 @@ from ppcfetch.infrastructure.database.engine import forgotten_settings, translat
 from ppcfetch.infrastructure.database.releases import why_outdated
 from ppcfetch.operations.servers.finding import Finding, bad, good, judge_clock, warn
 
+_ENGLISH_LOCALE = re.compile(r"(C|POSIX|en|English)([-_.].*)?", re.IGNORECASE)
+
 _DATABASE = text("""
 SELECT current_setting('server_version') AS version, clock_timestamp() AS now,
     current_setting('fsync') = 'on' AND current_setting('synchronous_commit') <> 'off' AS durable,
     pg_is_in_recovery() AS standby, current_setting('transaction_read_only') = 'on' AS read_only,
+    current_setting('lc_messages') AS message_locale,
     current_setting('server_encoding') AS encoding, ARRAY(
         SELECT relname::text FROM pg_class
         WHERE relkind = 'r' AND pg_table_is_visible(oid)
@@ -70,6 +74,8 @@ class DatabaseFacts:
     """Roles that are not ours and have rights on accounts."""
     outdated: str = ""
     """Why this release is too old for the schema; empty if it is not."""
+    message_locale: str = ""
+    """Its `lc_messages`; empty if the server takes the language from its environment."""
 
     @property
     def is_fit(self) -> bool:
@@ -110,6 +116,13 @@ def findings_of_database(facts: DatabaseFacts) -> Iterator[Finding]:
             "durability",
             "fsync or synchronous_commit is off: a crash may lose answered requests",
             "turn both on in PostgreSQL's configuration",
+        )
+    if facts.message_locale and not _ENGLISH_LOCALE.fullmatch(facts.message_locale):
+        yield warn(
+            "database language",
+            f"lc_messages is {facts.message_locale}: ppcfetch needs English messages to tell"
+            " a full server from a refused login",
+            "set lc_messages = 'C' in PostgreSQL's configuration, and reload it",
         )
     if not facts.reader_role:
         yield warn(
@@ -187,6 +200,7 @@ def database_facts(engine: Engine, *others: Engine) -> DatabaseFacts:
         hidden=tuple(row.hidden),
         strangers=tuple(row.strangers),
         encoding=row.encoding,
+        message_locale=row.message_locale,
         refusal="" if row.standby or row.read_only else _refused_row(engine),
     )
 

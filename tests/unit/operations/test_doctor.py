@@ -67,6 +67,8 @@ def test_nothing_is_wrong_with_what_works(facts: DatabaseFacts | RedisFacts | Po
         ({"offset": timedelta(seconds=-6)}, "database clock", WARN),
         ({"offset": timedelta(minutes=-6)}, "database clock", BAD),
         ({"durable": False}, "durability", WARN),
+        ({"message_locale": "de_DE.UTF-8"}, "database language", WARN),
+        ({"message_locale": "Czech_Czechia.1250"}, "database language", WARN),
         ({"reader_role": False}, "reader role", WARN),
         ({"standby": True, "read_only": True}, "database", BAD),
         ({"read_only": True}, "database", BAD),
@@ -204,3 +206,10 @@ def test_a_certificate_that_is_not_trusted_gets_the_safe_advice_first() -> None:
 
 def test_every_chore_of_a_sweep_has_a_name_for_people() -> None:
     assert set(CHORES) == {field.name for field in fields(SweepReport)}
+
+
+@pytest.mark.parametrize("locale", ["", "C", "C.UTF-8", "POSIX", "en_GB.utf8", "English_US.1252"])
+def test_english_database_messages_need_no_warning(locale: str) -> None:
+    findings = findings_of_database(replace(HEALTHY, message_locale=locale))
+
+    assert {finding.verdict for finding in findings} == {GOOD}

@@ -6,10 +6,10 @@ from datetime import UTC, datetime, timedelta
 from threading import Event
 
 import pytest
-from sqlalchemy import text
+from sqlalchemy import exc, text
 
 from ppcfetch.errors import ConfigurationError, DatabaseUnavailable
-from ppcfetch.infrastructure.database.connection import longest_wait
+from ppcfetch.infrastructure.database.connection import has_no_slot, longest_wait
 from ppcfetch.infrastructure.database.driver import driver, lent, patient
 from ppcfetch.infrastructure.database.engine import (
     address_of,
@@ -150,6 +150,30 @@ def test_limits_and_role_hold_in_every_transaction_behind_pgbouncer(postgres, ma
             with lent(writer) as raw:
                 assert raw.execute(asked, ["lock_timeout"]).fetchone() == ("ppcfetch", "off", "5s")
         assert not wait_for_notification(writer, "news", 600, Event())
+
+
+def test_a_refusal_in_reply_to_the_first_statement_means_unavailable(postgres, make):
+    """PgBouncer 1.20 passes a refused login on like this. Here a function raises the error."""
+    address = postgres.engine.url.update_query_dict({"options": "-csearch_path=pooler,pg_catalog"})
+    engine = make(address.render_as_string(hide_password=False), pool_size=1)
+    for state in ("28P01", "28000", "55000"):
+        postgres.run(f"""
+            CREATE SCHEMA pooler;
+            CREATE FUNCTION pooler.pg_backend_pid() RETURNS int LANGUAGE plpgsql
+            AS $$ BEGIN RAISE 'no login' USING errcode = '{state}'; END $$
+        """)
+        with pytest.raises(DatabaseUnavailable, match=rf"no login \({state}\)"), translated():
+            engine.connect()
+        # In a working session, the same code is a mistake of ours, and stays visible as one.
+        with pytest.raises(exc.OperationalError), translated():
+            postgres.run("SELECT pooler.pg_backend_pid()")
+        postgres.run("DROP SCHEMA pooler CASCADE")
+    engine.connect().close()
+
+
+def test_a_full_pooler_is_told_apart_from_a_wrong_password():
+    assert has_no_slot(Exception("FATAL:  client connections exceeded (max_db_client_connections)"))
+    assert not has_no_slot(Exception('FATAL:  password authentication failed for user "ada"'))
 
 
 def test_roles_of_a_data_api_are_reported_and_our_own_are_not(postgres):

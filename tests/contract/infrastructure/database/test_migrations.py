@@ -149,7 +149,7 @@ def test_an_upgrade_locks_nothing_while_others_are_in_the_way(
     migrate.upgrade(empty_database_url, to="0001")
     with psycopg.connect(libpq(empty_database_url), application_name="long report") as reader:
         reader.execute("SELECT FROM users")
-        with pytest.raises(DatabaseUnavailable, match=r"long report \(process"):
+        with pytest.raises(DatabaseUnavailable, match=r"long report \(process.*stop the workers"):
             migrate.upgrade(empty_database_url, tries=1)
 
         assert migrate.revision(empty_database_url) == "0001"
