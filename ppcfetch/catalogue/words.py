@@ -45,6 +45,7 @@ POLITICAL = _("This is a political advertiser, and political ads are not covered
 HIDDEN = _("an unexpected error; operators can see it")
 UNREADABLE = _("the archive answered in a way that we do not understand yet")
 _FIELD = re.compile("the archive's field .*", re.DOTALL)
+_REFUSAL = re.compile(r"\b(?:the archive|(?P<provider>\w+)) rejects the request.*", re.DOTALL)
 _NOT_OURS = re.compile(rf"(?:^|(?<=: ))(?:(?:{UNEXPECTED} )?[\w.]+: |Expected `)")
 """The beginning of an unexpected error, or of a parser's own words. Older errors are stored without
 the first word."""
@@ -53,8 +54,13 @@ the first word."""
 def public_error(text: str | None) -> str:
     """Return a stored error as anyone may read it: without what others wrote."""
     text = _FIELD.sub(UNREADABLE, text or "")
+    text = _REFUSAL.sub(_describe_refusal, text)
     found = _NOT_OURS.search(text)
     return text[: found.start()] + HIDDEN if found else text
+
+
+def _describe_refusal(refusal: re.Match[str]) -> str:
+    return _("{} refused the request").format(refusal["provider"] or "Google")
 
 
 def advise_on_check(page: DomainPage) -> str:
@@ -87,11 +93,13 @@ def describe_cut_list(listing: Listing) -> str:
     return words.format(number(listing.ads), number(listing.total))
 
 
-def describe_state(fetch: Fetch) -> str:
-    """Return where a fetch is."""
-    if fetch.state is FetchState.ACTIVE:
-        return _("running") if fetch.started_at else _("queued")
-    return STATES[fetch.state]
+def describe_state(fetch: Fetch, *, is_job_queued: bool = False) -> str:
+    """Return where a fetch is. One that has started goes back to the queue between its turns."""
+    if fetch.state is not FetchState.ACTIVE:
+        return STATES[fetch.state]
+    if not fetch.started_at:
+        return _("queued")
+    return _("waiting for its next turn") if is_job_queued else _("running")
 
 
 def describe_scope(fetch: Fetch) -> str:

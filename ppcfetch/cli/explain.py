@@ -11,7 +11,9 @@ from ppcfetch.cli.terminal import JOB, json_option, print_json, printable
 from ppcfetch.domains.targets import parse_target
 from ppcfetch.fetching.refresh.fetch import Fetch
 from ppcfetch.operations.explain import Explanation, explain_job, moment
+from ppcfetch.operations.jobs import describe_kind
 from ppcfetch.operations.servers import Verdict
+from ppcfetch.queue.job import JobState
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.commands import open_commands
 from ppcfetch.words import duration
@@ -42,7 +44,8 @@ def explain(what: str, *, as_json: bool) -> None:
         print_json([_row(explanation, fetch)])
         return
     if fetch:
-        click.secho(describe_fetch(fetch), bold=True)
+        is_job_queued = explanation.job.state is JobState.QUEUED
+        click.secho(describe_fetch(fetch, is_job_queued=is_job_queued), bold=True)
     if fetch and fetch.warnings:
         click.echo(MALFORMED)
     if fetch and fetch.shrunk:
@@ -55,7 +58,8 @@ def explain(what: str, *, as_json: bool) -> None:
 def _print_explanation(found: Explanation) -> None:
     job = found.job
     click.secho(f"Job {job.id}: {job.state}", bold=True)
-    click.echo(f"  of      {printable(job.subject)}, kind {printable(job.kind)}, pool {job.pool}")
+    kind = describe_kind(job.kind)
+    click.echo(f"  of      {printable(job.subject)}, {printable(kind)}, pool {job.pool}")
     since = f", since {moment(found.since)}" if found.since else ""
     click.echo(f"  where   {found.place}{since}")
     if found.holder:

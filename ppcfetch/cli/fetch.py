@@ -203,10 +203,11 @@ def _print_ended(ended: Fetch, summary: DomainSummary, state: DomainPage, *, as_
         click.echo(SHRUNK)
 
 
-def describe_fetch(fetch: Fetch) -> str:
+def describe_fetch(fetch: Fetch, *, is_job_queued: bool = False) -> str:
     """Return in one line where a fetch is, what it reads and what it found."""
     found = f"{count_pages(fetch.pages)}, {count_ads(fetch.found)}, {describe_changes(fetch)}"
     warnings = f", {plural(fetch.warnings, '{} warning', '{} warnings')}" if fetch.warnings else ""
     error = f" ({fetch.error})" if fetch.error else ""
     name = _("Fetch {}").format(fetch.id)
-    return f"{name}: {describe_state(fetch)}; {describe_scope(fetch)}; {found}{warnings}{error}"
+    state = describe_state(fetch, is_job_queued=is_job_queued)
+    return f"{name}: {state}; {describe_scope(fetch)}; {found}{warnings}{error}"

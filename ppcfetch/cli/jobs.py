@@ -25,7 +25,7 @@ from ppcfetch.infrastructure.audit import Action, OperatorAction, job_target
 from ppcfetch.operations.cancelling import cancel_job
 from ppcfetch.operations.dead_jobs import Result, discard_dead, retry_dead
 from ppcfetch.operations.imports import call_off, read_imported_checks
-from ppcfetch.operations.jobs import JobFilter, JobView
+from ppcfetch.operations.jobs import JobFilter, JobView, describe_kind
 from ppcfetch.operations.retry_price import describe_retry_price
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
@@ -91,7 +91,7 @@ def _row(job: JobView, *, whole: bool) -> dict[str, object]:
         "job": job.id,
         "state": str(job.state),
         "pool": str(job.pool),
-        "kind": job.kind,
+        "kind": job.kind if whole else describe_kind(job.kind),
         "subject": job.subject,
         "pages": job.pages,
         "asked_at": job.created_at,
@@ -202,7 +202,7 @@ def list_(
                 {
                     "job": job.id,
                     "fetch": job.fetch_id,
-                    "kind": job.kind,
+                    "kind": job.kind if as_json else describe_kind(job.kind),
                     "subject": job.subject,
                     "pool": str(job.pool),
                     "died": job.finished_at,

@@ -8,7 +8,7 @@ import click
 from ppcfetch.cli.terminal import print_json, printable
 from ppcfetch.operations.console.workers import Worker, Workers
 from ppcfetch.operations.explain import moment
-from ppcfetch.operations.jobs import JobView
+from ppcfetch.operations.jobs import JobView, describe_kind
 from ppcfetch.words import duration
 
 
@@ -34,9 +34,10 @@ def print_workers(found: Workers, *, as_json: bool) -> None:
     if all(worker.state == "gone" for worker in found.workers):
         click.echo("No worker is running.")
     click.echo(f"Jobs recovered in the last 24 hours: {found.recovered:,}")
-    for one in found.recoveries:
-        what = f"job {one.job}, {one.subject or 'deleted'}, from {one.last_holder}"
-        click.echo(f"  {printable(what)} at {moment(one.recovered_at)}")
+    for recovery in found.recoveries:
+        work = f"{describe_kind(recovery.kind)} {recovery.subject}" if recovery.kind else "deleted"
+        line = f"job {recovery.job}, {work}, from {recovery.last_holder}"
+        click.echo(f"  {printable(line)} at {moment(recovery.recovered_at)}")
     if earlier := found.recovered - len(found.recoveries):
         click.echo(f"  and {earlier:,} earlier")
 
@@ -60,8 +61,7 @@ def print_troubled_workers(found: Workers, *, err: bool) -> None:
             left = "it keeps these jobs until their leases expire:"
         click.secho(printable(f"Worker {worker.name}{place} {trouble}; {left}"), bold=True, err=err)
         for job in worker.jobs:
-            line = f"job {job.id}, {job.kind} {job.subject}: page {job.pages:,}"
-            click.echo(f"  {printable(line)}", err=err)
+            click.echo(f"  {_describe_progress(job)}", err=err)
 
 
 def _describe_worker(worker: Worker) -> str:
@@ -80,7 +80,11 @@ def _describe_worker(worker: Worker) -> str:
 def _describe_job(job: JobView, now: datetime) -> str:
     times = {"leased": job.taken_at, "heartbeat": job.beat_at, "progress": job.progressed_at}
     ages = "".join(f", {name} {duration(now - at)} ago" for name, at in times.items() if at)
-    return printable(f"job {job.id}, {job.kind} {job.subject}: page {job.pages:,}{ages}")
+    return _describe_progress(job) + ages
+
+
+def _describe_progress(job: JobView) -> str:
+    return printable(f"job {job.id}, {describe_kind(job.kind)} {job.subject}: page {job.pages:,}")
 
 
 def _worker_fields(worker: Worker, found: Workers) -> dict[str, object]:

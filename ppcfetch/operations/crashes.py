@@ -12,6 +12,7 @@ from typing import Any
 
 from sqlalchemy import Connection, text
 
+from ppcfetch.operations.jobs import describe_kind
 from ppcfetch.pool import Pool
 
 _CALM_LEASES = 20
@@ -77,7 +78,10 @@ def _describe_deaths(pool: Any) -> str:
 def _describe_jobs(jobs: Sequence[Any]) -> str:
     """List at least one worker's jobs, since a crash raises the counts of all those jobs alike."""
     shown = jobs[: max(_MIN_LISTED, jobs[0].most_threads)]
-    listed = [f"job {job.id} ({job.kind} {job.subject}) {job.times:,} times" for job in shown]
+    listed = [
+        f"job {job.id} ({describe_kind(job.kind)} {job.subject}) {job.times:,} times"
+        for job in shown
+    ]
     if others := len(jobs) - len(shown):
         listed.append(f"and {others:,} more")
     return (

@@ -6,11 +6,21 @@ from typing import Any
 
 from sqlalchemy import Engine, Row, text
 
+from ppcfetch.content.request import PREVIEWS
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound
+from ppcfetch.fetching.refresh.fetch import WALK
 from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
+from ppcfetch.words import _
+
+_KIND_LABELS = {WALK: _("check"), PREVIEWS: _("words and pictures")}
+
+
+def describe_kind(kind: str) -> str:
+    """Return what people call a kind of job. JSON and logs keep the stored name."""
+    return _KIND_LABELS.get(kind, kind)
 
 
 @dataclass(frozen=True, slots=True)

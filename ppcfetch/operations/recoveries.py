@@ -12,12 +12,13 @@ _LISTED = 10
 _TOTALS = text("SELECT pool, count(*) AS jobs FROM recoveries GROUP BY pool")
 
 _LAST_DAY = text("""
-SELECT job_id, (SELECT subject FROM jobs WHERE id = job_id), last_holder, recovered_at, total
+SELECT job_id, jobs.subject, last_holder, recovered_at, jobs.kind, total
 FROM (
     SELECT *, count(*) OVER () AS total FROM recoveries
     WHERE pool = ANY(CAST(:pools AS text[])) AND recovered_at > now() - interval '24 hours'
     ORDER BY recovered_at DESC LIMIT :most
 ) newest
+LEFT JOIN jobs ON jobs.id = job_id
 ORDER BY recovered_at DESC
 """)
 
@@ -31,6 +32,8 @@ class Recovery:
     """None once the job has been deleted."""
     last_holder: str
     recovered_at: datetime
+    kind: str | None = None
+    """The job's kind; None once the job has been deleted."""
 
 
 def count_recoveries(connection: Connection) -> dict[Pool, int]:

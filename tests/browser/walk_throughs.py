@@ -136,13 +136,14 @@ def kill_the_bulk_worker(reader):
     reader.press("Operations")
     reader.press("Workers", within=page.get_by_role("navigation", name="Operations"))
     bulk = page.locator("section.item").filter(has=page.get_by_role("heading", name="bulk."))
-    worker = bulk.filter(has_text=f"{LARGE_DOMAIN} walk")
+    worker = bulk.filter(has_text=f"{LARGE_DOMAIN} check")
     os.kill(int(re.search(r" pid (\d+)", worker.locator("p").inner_text())[1]), signal.SIGKILL)
     reader.see("recovered in the last 24 hours")
 
 
 def stop_the_recovered_job(reader):
-    reader.press(LARGE_DOMAIN, within=reader.page.locator("#recovered"))
+    check = reader.page.locator("#recovered tr").filter(has_text=f"{LARGE_DOMAIN} check")
+    reader.press(LARGE_DOMAIN, within=check)
     reader.press("Stop and keep results")
     reader.open_domain(LARGE_DOMAIN)
     expect(reader.page.get_by_text("Then the check was stopped")).to_be_visible()

@@ -69,7 +69,7 @@ def test_a_kill_is_logged_and_counted_and_a_deploy_is_not(deployment):
         (one["name"], one["state"], one["threads"], [job["subject"] for job in one["jobs"]])
         for one in workers
     ] == [("interactive.1", "gone", None, []), ("interactive.2", "busy", 3, [DOMAIN])]
-    assert f"{DOMAIN}, from interactive.2" in deployment.run("status", "--workers")[1]
+    assert f"check {DOMAIN}, from interactive.2" in deployment.run("status", "--workers")[1]
     assert [one for one in old.events() if one["level"] != "info"] == []
     assert deployment.run("worker", "--pool", "interactive", "--check")[0] == 0
 

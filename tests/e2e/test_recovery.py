@@ -129,7 +129,7 @@ def test_status_names_the_only_worker_as_dead_and_its_successor_goes_on(deployme
     assert "Worker " not in before
     assert "jobs of interactive.1 are taken over within seconds if killed" in doctor
     assert f"pid {holder.popen.pid} " in after.splitlines()[0]
-    assert after.splitlines()[1].startswith(f"  job 1, walk {LONG}: page")
+    assert after.splitlines()[1].startswith(f"  job 1, check {LONG}: page")
     assert "interactive.1: gone" in workers
     assert "No worker is running." in workers
 

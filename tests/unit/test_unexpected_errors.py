@@ -3,7 +3,7 @@
 import pytest
 
 from ppcfetch.catalogue.words import HIDDEN, UNREADABLE, public_error
-from ppcfetch.errors import ArchiveUnavailable
+from ppcfetch.errors import ArchiveRejected, ArchiveUnavailable
 from ppcfetch.queue.outcome import Dead, RetryLater, decide
 from tests.support.builders import a_job
 
@@ -42,3 +42,11 @@ def test_our_own_texts_are_shown(attempts: int) -> None:
     assert public_error(text) == text
     assert public_error("started 5 times without storing a page").startswith("started 5")
     assert public_error(None) == ""
+
+
+@pytest.mark.parametrize("detail", ["com.x.BadRequestException: no", "<p>Bad\nrequest</p>", SECRET])
+@pytest.mark.parametrize(("source", "name"), [("the archive", "Google"), ("SerpApi", "SerpApi")])
+def test_a_refusal_names_only_who_refused(source: str, name: str, detail: str) -> None:
+    text = stored(ArchiveRejected(f"{source} rejects the request: {detail}"))
+
+    assert public_error(text) == f"{name} refused the request"

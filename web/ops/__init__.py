@@ -8,7 +8,9 @@ permissions and routes. A new one needs an address in tests/bench/used_site/addr
 
 from flask import Blueprint
 
+from ppcfetch.operations.jobs import describe_kind
 from web.ops import responses
 
 blueprint = Blueprint("ops", __name__, url_prefix="/ops")
 blueprint.add_app_template_filter(responses.diagnostic)
+blueprint.add_app_template_filter(describe_kind)

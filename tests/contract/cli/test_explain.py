@@ -87,6 +87,27 @@ def test_an_unknown_job_or_domain_is_not_found(commands: Commands, what: str) ->
     assert isinstance(commands.run("explain", what).exception, NotFound)
 
 
+def test_a_check_between_two_turns_is_not_called_running(commands: Commands) -> None:
+    asked = commands.database.ask()
+    domain = str(asked.fetch.domain)
+    assert ": queued; " in commands.run("explain", domain).stdout
+    lease = commands.database.lease(asked.jobs[0][0])
+    commands.database.step(lease, ArchivePage((an_ad(1),), "more", None))
+    commands.database.run("UPDATE jobs SET state = 'queued'")
+
+    assert ": waiting for its next turn; " in commands.run("explain", domain).stdout
+
+
+def test_people_read_check_where_programs_read_walk(commands: Commands) -> None:
+    job_id = commands.database.ask().jobs[0][0]
+
+    for command in (["jobs"], ["explain", str(job_id)]):
+        text = commands.run(*command).stdout
+        assert " check" in text
+        assert "walk" not in text
+        assert '"walk"' in commands.run(*command, "--json").stdout
+
+
 def test_the_fetch_is_described_before_its_job(commands: Commands) -> None:
     asked = commands.database.ask()
     lease = commands.database.lease(asked.jobs[0][0])

@@ -55,7 +55,7 @@ def test_jobs_that_shared_a_dying_worker_are_all_listed_and_none_is_blamed(comma
     rig.passes(20 * LEASE)
 
     assert tie.count(" 2 times") == 4
-    assert "hour: job 4 (walk shop-3.example) 3 times, job 1 " in rising
+    assert "hour: job 4 (check shop-3.example) 3 times, job 1 " in rising
     assert "job 4" not in cancelled
     assert all("(ppcfetch cancel JOB) only if" in message for message in (tie, rising, cancelled))
     assert crash_loop(commands) is None

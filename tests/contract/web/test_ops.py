@@ -186,7 +186,7 @@ def test_workers_show_their_leases_and_only_unused_names_can_be_removed(site, op
 
     page = submit(operator, "/ops/workers/remove", name="bulk.1")
 
-    assert re.search("Nothing was removed.* host-a pid 7 .* shop-1.example walk 3 hours", page)
+    assert re.search("Nothing was removed.* host-a pid 7 .* shop-1.example check 3 hours", page)
     assert "bulk.2 Gone" in page
     assert "Gone" not in submit(operator, "/ops/workers/remove", name="bulk.2")
     assert audited(site) == ["remove consumer"]
