@@ -14,17 +14,11 @@ from threading import RLock
 
 from ppcfetch.archive.ad import TotalRange
 from ppcfetch.errors import DatabaseUnavailable
-from ppcfetch.fetching.refresh.fetch import (
-    WALK,
-    Fetch,
-    FetchKind,
-    FetchState,
-    WalkTask,
-    outcome_of,
-)
+from ppcfetch.fetching.refresh.ending import EndedCheck, decide_ending
+from ppcfetch.fetching.refresh.fetch import WALK, Fetch, FetchKind, FetchState, WalkTask
 from ppcfetch.fetching.walk.page_changes import StoredAd
 from ppcfetch.pool import Pool
-from ppcfetch.queue.job import ACTIVE, Job, JobState
+from ppcfetch.queue.job import ACTIVE, Job
 from ppcfetch.queue.lease import Holder, Lease, Limits
 from ppcfetch.queue.pause import Pause
 from tests.support.builders import a_limits
@@ -192,21 +186,27 @@ class Tables:
     def _note_end(self, fetch: Fetch, *, saw_all: bool) -> None:
         """End a fetch. The fake believes every check: only PostgreSQL looks for takedowns."""
         moment, row = self.moment(), self.job_of(fetch)
-        state, error = FetchState.FAILED, "its job is gone"
-        at_ceiling = row is not None and row.at_ceiling
-        if row is not None:
-            state = outcome_of(row.job.state, fetch.pages, at_ceiling=at_ceiling)
-            error = row.job.error if row.job.state is JobState.DEAD or at_ceiling else None  # type: ignore[assignment]
+        check = EndedCheck(
+            id=fetch.id,
+            domain=fetch.domain.name,
+            kind=fetch.kind,
+            pages=fetch.pages,
+            found=fetch.found,
+            job_state=row.job.state if row else None,
+            error=row.job.error if row else None,
+            needs_consent=row is not None and row.at_ceiling,
+        )
+        ending = decide_ending(check)
         domain = self.domains[fetch.domain.name]
-        complete = state is FetchState.DONE
+        complete = ending.state is FetchState.DONE
         unseen = max(domain.ads - fetch.found, 0) if saw_all and complete else None
         self.fetches[fetch.id] = replace(
             fetch,
-            state=state,
+            state=ending.state,
             finished_at=moment,
-            error=error,
+            error=ending.error,
             unseen=unseen,
-            needs_consent=at_ceiling,
+            needs_consent=check.at_ceiling,
         )
         if complete and fetch.id >= (domain.complete_fetch_id or 0):
             domain.mark = self.start_marks.get(fetch.id) if fetch.in_order else None
