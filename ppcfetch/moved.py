@@ -302,6 +302,7 @@ MOVED: Mapping[str, str | Mapping[str, str | int]] = {
     ),
     "ppcfetch.fetching.refresh.fetch": {"UNTIL_WANTED": "ppcfetch.retired.waiting"},
     "ppcfetch.fetching.refresh.postgres.agreement": {"join_free": "ppcfetch.retired.waiting"},
+    "ppcfetch.fetching.refresh.postgres.promotion": {"stays_in_bulk": "ppcfetch.retired.waiting"},
     "ppcfetch.fetching.refresh.postgres.spending": {"LIMITS": "ppcfetch.retired.waiting"},
     "ppcfetch.tracking.watches.visits": {"PAUSE": "ppcfetch.retired.following"},
     "ppcfetch.tracking.watches.watch_list": {

@@ -8,25 +8,28 @@ from collections.abc import Iterator, Sequence
 
 from sqlalchemy import Connection, Engine, text
 
+from ppcfetch.fetching.refresh.parties import IMPORT
 from ppcfetch.fetching.refresh.postgres.ends import close_fetches
+from ppcfetch.fetching.refresh.postgres.parties import leave_checks, lock_parties
 from ppcfetch.fetching.refresh.postgres.requesters import keep_from_joining
 from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.queue.postgres.kinds import cancel
 from ppcfetch.tracking.lists.cancelling import BATCH
 from ppcfetch.tracking.scope import is_in_a_list, is_wanted
 
-# The checks of people's lists have the same reason, but a payer.
+# The checks that an import has queued or joined. Those of lists have the same reason, but a payer.
 _IMPORTED = text("""
-SELECT id FROM fetches WHERE state = 'active' AND reason = 'import' AND asked_by IS NULL ORDER BY id
+SELECT id FROM fetches
+WHERE state = 'active' AND (
+    reason = 'import' AND asked_by IS NULL
+    OR also_wanted AND (SELECT (task -> 'wanted_by') ? 'import' FROM jobs WHERE id = job_id)
+)
+ORDER BY id
 """)
 
-# `also_wanted` cannot tell, because a repeated import sets it too. A promotion without a person is
-# that of `ppcfetch fetch`.
-_UNWANTED = text(f"""
+_NEITHER_LISTED_NOR_WATCHED = text(f"""
 SELECT job_id, domain FROM fetches
-WHERE id = ANY(CAST(:ids AS bigint[])) AND finished_at IS NULL
-    AND NOT (promoted_at IS NOT NULL AND promoted_by IS NULL)
-    AND NOT EXISTS (SELECT FROM followers WHERE fetch_id = fetches.id)
+WHERE id = ANY(CAST(:ids AS bigint[]))
     AND NOT {is_in_a_list("fetches.domain")}
     AND NOT {is_wanted("fetches.domain")}
 """)  # noqa: S608 -- our own text
@@ -80,7 +83,9 @@ def call_off(engine: Engine, fetch_ids: Sequence[int]) -> Iterator[tuple[int, in
 
 def _call_off_batch(connection: Connection, fetch_ids: Sequence[int]) -> int:
     keep_from_joining(connection, fetch_ids)
-    unwanted = connection.execute(_UNWANTED, {"ids": fetch_ids}).all()
+    abandoned = leave_checks(connection, lock_parties(connection, fetch_ids), [IMPORT])
+    ids = [check.fetch_id for check in abandoned]
+    unwanted = connection.execute(_NEITHER_LISTED_NOR_WATCHED, {"ids": ids}).all()
     jobs, domains = [row.job_id for row in unwanted], [row.domain for row in unwanted]
     cancel(connection, jobs, kinds={})  # Their checks end below.
     locked = connection.execute(_LOCK_DOMAINS, {"domains": domains})

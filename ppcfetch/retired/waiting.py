@@ -5,8 +5,10 @@ from datetime import timedelta
 
 from sqlalchemy import Connection, text
 
+from ppcfetch.fetching.refresh.fetch import Fetch
 from ppcfetch.fetching.refresh.postgres.agreement import read_all
 from ppcfetch.fetching.refresh.postgres.fetches import FETCH_COLUMNS, fetch_of
+from ppcfetch.fetching.refresh.postgres.promotion import promotion_refusal
 from ppcfetch.fetching.refresh.postgres.requesters import add_consent
 from ppcfetch.fetching.refresh.postgres.spending import PAYER_LIMITS
 from ppcfetch.fetching.refresh.request import Request
@@ -22,6 +24,12 @@ def describe_waiting(unconfirmed: int, limits: Sequence[str]) -> str:
     """Return `describe_limits` for limits that are given as their sentences or their codes."""
     codes = {sentence: str(code) for code, sentence in PAYER_LIMITS.items()}
     return describe_limits(unconfirmed, [codes.get(one, one) for one in limits])
+
+
+def stays_in_bulk(connection: Connection, request: Request, fetch: Fetch) -> bool:
+    """Return whether a request would start a background check beyond the person's limits."""
+    limits = {"at_once": request.limit, "per_day": request.pages_per_day}
+    return promotion_refusal(connection, fetch.id, request.asked_by, **limits) is not None
 
 
 def join_free(connection: Connection, request: Request, job_id: int) -> None:

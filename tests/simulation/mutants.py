@@ -779,6 +779,9 @@ ppcfetch/fetching/permits/meter.py
 * a later check has a ceiling like the first (contract/tracking/over_time/test_random_spending.py)
 - if row.searches + searches > ceiling:
 + if row.searches + searches > ceiling and job.task.get("unconfirmed"):
+* only one check takes a person's last search (contract/fetching/permits/test_meter.py)
+- connection.execute(_LOCK_PLAN)
++ pass
 ppcfetch/fetching/refresh/postgres/spending.py
 * reading all keeps to the daily allowance (contract/tracking/over_time/test_spending.py)
 - (self.today, WaitReason.DAILY_ALLOWANCE),

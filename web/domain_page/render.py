@@ -23,8 +23,7 @@ from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import FetchState
 from ppcfetch.fetching.refresh.postgres.agreement import read_rest
-from ppcfetch.fetching.refresh.postgres.budget import limit_reached
-from ppcfetch.fetching.refresh.postgres.promotion import is_unbegun_background_work
+from ppcfetch.fetching.refresh.postgres.promotion import promotion_refusal
 from ppcfetch.fetching.refresh.postgres.spending import read_price
 from ppcfetch.reporting.reports.facts import Facts, read_marks
 from ppcfetch.reporting.reports.period import Period
@@ -139,8 +138,8 @@ def _bar(page: DomainPage, *, are_cards_filled: bool = True) -> Bar:
         if quota and running
         else None
     )
-    may_promote = user and running and is_unbegun_background_work(running) and not page.promoted_at
-    limit = may_promote and read(limit_reached, person, site().fetches_at_once, per_day)
+    limits = {"at_once": site().fetches_at_once, "per_day": per_day}
+    limit = read(promotion_refusal, running.id, person, **limits) if user and running else None
     bar = bar_for(
         page,
         site().stale_window,

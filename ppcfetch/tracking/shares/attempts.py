@@ -26,10 +26,13 @@ SELECT user_id, agreed.domain,
     ) AS is_replaced,
     EXISTS (
         SELECT FROM fetches stopped JOIN jobs read_all ON read_all.id = stopped.job_id
-        WHERE stopped.domain = agreed.domain AND read_all.payer = CAST(user_id AS text)
-            AND read_all.finished_at > agreed_at
-            AND (stopped.needs_consent AND read_all.task -> 'confirmed_by' = '[]'
-                OR stopped.state = 'cancelled' AND read_all.task ? 'confirmed_by')
+        WHERE stopped.domain = agreed.domain AND (
+            CAST(read_all.task -> 'withdrawn_at' ->> CAST(user_id AS text) AS timestamptz)
+                > agreed_at
+            OR read_all.payer = CAST(user_id AS text) AND read_all.finished_at > agreed_at
+                AND (stopped.needs_consent AND read_all.task -> 'confirmed_by' = '[]'
+                    OR stopped.state = 'cancelled' AND read_all.task ? 'confirmed_by')
+        )
     ) AS is_read_all_stopped
 FROM watch_agreements agreed
 JOIN domains USING (domain)

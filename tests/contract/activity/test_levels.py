@@ -176,6 +176,16 @@ def test_only_a_small_check_that_somebody_awaits_is_counted_at_once(rival, reaso
     assert rival.activity().running_ads == 1
 
 
+def test_a_scheduled_check_that_somebody_has_promoted_is_counted_at_once(rival):
+    rival.check(0, rival.ad(1, -5, 0))
+    rival.run("UPDATE fetches SET reason = 'schedule', promoted_at = now()")
+
+    with rival.engine.begin() as connection:
+        count_if_awaited(connection, SHOES)
+
+    assert rival.activity().running_ads == 1
+
+
 def test_counting_in_parts_gives_the_same(rival):
     run_a_long_tail(rival, 0, is_halved=True)
     rival.checked(0)

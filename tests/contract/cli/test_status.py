@@ -8,6 +8,7 @@ from ppcfetch.infrastructure.audit import Action, OperatorAction
 from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.monitoring.shared_counts import share_counts
 from ppcfetch.operations.shared_settings import note_settings
+from ppcfetch.operations.status import MAX_COUNTED
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Holder
 from ppcfetch.queue.outcome import Dead, Rest
@@ -36,6 +37,21 @@ def test_rows_and_messages_that_match_have_no_difference(commands: Commands) -> 
     assert row["ledger_difference"] == 0
     assert commands.json("status", "--ledger") == []
     assert "agree" in commands.run("status", "--ledger").stdout
+
+
+def test_a_line_that_is_counted_in_part_says_so_although_few_are_due(commands: Commands) -> None:
+    add_jobs = """
+        INSERT INTO jobs (kind, pool, subject, admitted, due_at)
+        SELECT 'previews', 'bulk', gen_random_uuid(), false, now() + :wait
+        FROM generate_series(1, :count)
+    """
+    commands.database.run(add_jobs, count=7, wait=timedelta(0))
+    commands.database.run(add_jobs, count=MAX_COUNTED - 8, wait=timedelta(days=1))
+    assert "or more" not in commands.run("status").stdout
+
+    commands.database.run(add_jobs, count=2, wait=timedelta(days=1))
+
+    assert "7 or more" in commands.run("status").stdout
 
 
 def test_jobs_without_a_message_and_messages_without_a_job_are_named(commands: Commands) -> None:

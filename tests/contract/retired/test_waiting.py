@@ -22,6 +22,17 @@ def test_join_free_continues_a_stopped_check(postgres):
     assert postgres.run("SELECT state, pages FROM fetches") == [("active", 1)]
 
 
+def test_stays_in_bulk_goes_by_the_person_s_limit(postgres):
+    person = postgres.person(7)
+    postgres.ask("other.example", who=person)
+    fetch = postgres.ask(SHOP.name, FetchReason.IMPORT).fetch
+    stays_in_bulk = import_module("ppcfetch.fetching.refresh.postgres.promotion").stays_in_bulk
+
+    with postgres.engine.begin() as connection:
+        assert stays_in_bulk(connection, Request(SHOP, FetchReason.PERSON, person, limit=1), fetch)
+        assert not stays_in_bulk(connection, Request(SHOP, FetchReason.PERSON, person), fetch)
+
+
 def test_describe_waiting_still_takes_sentences():
     limits = import_module("ppcfetch.fetching.refresh.postgres.spending").LIMITS
 

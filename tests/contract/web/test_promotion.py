@@ -29,9 +29,9 @@ def submits(site, user=ADA, domain=DOMAIN):
     return 'name="visit"' in site.signed_in(user).get(f"/domains/{domain}").text
 
 
-def post(site, user=ADA, domain=DOMAIN, form="refresh", **fields):
+def post(site, user=ADA, domain=DOMAIN, form="refresh", *, status=303, **fields):
     response = send(site.signed_in(user), f"/domains/{domain}/{form}", "/privacy", **fields)
-    assert response.status_code == 303
+    assert response.status_code == status
 
 
 def visit(site, user=ADA, domain=DOMAIN):
@@ -142,6 +142,14 @@ def test_the_pages_of_a_long_check_of_others_use_up_no_allowance(site):
     assert site.services.catalogue.read(pages_read, ADA.id) == 20
 
 
+def test_the_pages_of_a_person_s_own_list_count_once_if_they_promote_its_check(site):
+    queue(site, owner=ADA.id)
+    visit(site)
+    site.run("UPDATE fetches SET pages = 3")
+
+    assert site.services.catalogue.read(pages_read, ADA.id) == 3
+
+
 @pytest.mark.parametrize("press", [visit, post])
 @pytest.mark.parametrize("limit", ["fetches_at_once", "pages_per_day"])
 def test_beyond_a_limit_a_check_stays_in_bulk_and_its_page_says_why(site, limit, press):
@@ -151,7 +159,8 @@ def test_beyond_a_limit_a_check_stays_in_bulk_and_its_page_says_why(site, limit,
     for domain in SHOPS[:2]:
         press(limited, domain=domain)
     post(limited, domain=SHOPS[0], form="stop")  # The check goes on, so this frees no place.
-    press(limited, domain=SHOPS[2])
+    visit(limited, domain=SHOPS[2])
+    post(limited, domain=SHOPS[2], status=409)
 
     assert pools(site) == ["interactive", "interactive", "bulk"]
     assert len(site.run("SELECT FROM followers")) == 1

@@ -5,10 +5,15 @@ from dataclasses import dataclass
 from sqlalchemy import Connection, text
 
 from ppcfetch.archive.postgres.quota import Quota
-from ppcfetch.fetching.refresh.fetch import Fetch, WalkScope
-from ppcfetch.fetching.refresh.postgres.budget import BudgetUsed, checks_left, keep_budget
+from ppcfetch.fetching.refresh.fetch import Fetch, FetchReason, WalkScope
+from ppcfetch.fetching.refresh.postgres.budget import (
+    BudgetUsed,
+    checks_left,
+    describe_next_check,
+    keep_budget,
+)
 from ppcfetch.fetching.refresh.postgres.continuing import Continuation, continue_check
-from ppcfetch.fetching.refresh.postgres.requesters import add_consent
+from ppcfetch.fetching.refresh.postgres.requesters import add_consent, is_requester
 from ppcfetch.fetching.refresh.postgres.spending import PAYER_LIMITS, read_allowance, read_price
 from ppcfetch.fetching.refresh.price import Price
 from ppcfetch.fetching.refresh.request import Request
@@ -68,7 +73,7 @@ def join_billed(connection: Connection, quota: Quota, request: Request, fetch: F
     """Let a request take over the cost of a running check if it may; return whether it joins.
 
     Joining makes a check urgent, and so would take a scheduled one out of the automatic share.
-    Raises: BudgetUsed if the person has agreed, but their allowance is too small.
+    Raises: BudgetUsed if the allowance is too small, for a person who has agreed or a program.
     """
     connection.execute(_LOCK, {"job": fetch.job_id})
     rest = read_rest(
@@ -82,9 +87,11 @@ def join_billed(connection: Connection, quota: Quota, request: Request, fetch: F
     if accepted is None and request.gives_consent:
         accepted = price.ceiling
     if rest.allowance is not None and rest.allowance < price.estimate:
-        if accepted is None:
+        # A person's page says why nothing happens. A program would take its request as stored.
+        has_requested = is_requester(connection, fetch.id, request.asked_by)
+        if accepted is None and (has_requested or not request.is_unattended):
             return False
-        raise _too_few(rest.allowance)
+        raise _too_few(connection, request, rest.allowance)
     if accepted is None and price.needs_agreement and not request.is_unattended:
         return False
     keeps_ceiling = accepted is None and request.is_unattended
@@ -118,11 +125,14 @@ def read_all(connection: Connection, quota: Quota | None, request: Request, fetc
     searches = pages = None
     if quota is None:
         keep_budget(connection, user_id, per_day)
-        if (pages := checks_left(connection, user_id, per_day)) == 0:
-            pages = 1
+        # One's own look-up counts with at most a quarter of the allowance, however far it reads.
+        is_own_look_up = fetch.reason is FetchReason.PERSON and fetch.asked_by == user_id
+        pages_left = None if is_own_look_up else checks_left(connection, user_id, per_day)
+        if pages_left is not None:
+            pages = max(pages_left, 1)
     elif rest := read_rest(connection, quota, fetch, user_id=user_id, per_day=per_day):
         if rest.allowance == 0:
-            raise _too_few(0)
+            raise _too_few(connection, request, 0)
         searches = rest.price.allowed(request.accepts or rest.price.ceiling)
     how = Continuation(Pool.INTERACTIVE, request.requester, pages=pages)
     if (job_id := continue_check(connection, fetch, how)) is not None:
@@ -130,6 +140,7 @@ def read_all(connection: Connection, quota: Quota | None, request: Request, fetc
     return job_id is not None
 
 
-def _too_few(allowance: int) -> BudgetUsed:
+def _too_few(connection: Connection, request: Request, allowance: int) -> BudgetUsed:
     words = _("Your allowance has {} searches left, too few for this check.")
-    return BudgetUsed(words.format(number(allowance)))
+    next_check = describe_next_check(connection, request.asked_by, request.pages_per_day)
+    return BudgetUsed(f"{words.format(number(allowance))} {next_check}".rstrip())

@@ -8,6 +8,7 @@ from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.fetch import IN_THE_FUTURE, Fetch, FetchReason, WalkScope
+from ppcfetch.fetching.refresh.parties import party_of
 from ppcfetch.fetching.refresh.postgres.budget import BudgetUsed, checks_left, keep_budget
 from ppcfetch.fetching.refresh.postgres.continuing import (
     Continuation,
@@ -15,6 +16,8 @@ from ppcfetch.fetching.refresh.postgres.continuing import (
     stop_if_waiting,
 )
 from ppcfetch.fetching.refresh.postgres.fetches import POOLS, walk_job
+from ppcfetch.fetching.refresh.postgres.parties import add_party, read_parties
+from ppcfetch.fetching.refresh.postgres.requesters import keep_from_joining
 from ppcfetch.fetching.refresh.postgres.spending import read_sizes
 from ppcfetch.fetching.refresh.price import price_check, price_short_check
 from ppcfetch.infrastructure.database.engine import translated
@@ -65,28 +68,6 @@ LEFT JOIN LATERAL (
 _ASKING = text(
     "SELECT count(*) FROM fetches WHERE id = ANY(CAST(:ids AS bigint[])) AND needs_consent"
 )
-
-_OF_OTHERS = """
-id = ANY(CAST(:ids AS bigint[]))
-    AND (reason = 'person' OR :requester IS DISTINCT FROM coalesce(promoted_from, (
-        SELECT requester FROM jobs WHERE jobs.id = fetches.job_id
-    )))
-"""
-
-# Withdrawals of those who requested these fetches wait until the transaction ends.
-_KEEP_ACTIVE = text(f"""
-SELECT pg_advisory_xact_lock(hashtextextended('ppcfetch.follow', id)) FROM (
-    SELECT id FROM fetches WHERE {_OF_OTHERS} ORDER BY id OFFSET 0
-) AS of_others
-""")  # noqa: S608 -- our own text
-
-# Then the fetch continues when the one who started it withdraws.
-_WANT_ALSO = text(f"""
-WITH wanted AS (
-    SELECT id FROM fetches WHERE {_OF_OTHERS} AND NOT also_wanted ORDER BY id FOR UPDATE
-)
-UPDATE fetches SET also_wanted = true WHERE id = ANY(ARRAY(SELECT id FROM wanted))
-""")  # noqa: S608 -- our own text
 
 # A check that two people want waits in the shorter of their lines, so neither can hold it back.
 _TAKE_OVER = text("""
@@ -190,11 +171,12 @@ class PostgresImports:
         with translated(), self._engine.begin() as connection:
             fresh, active, needed = _sorted_out(connection, domains, wish)
             if active:
-                others = {"requester": wish.requester}
-                connection.execute(_KEEP_ACTIVE, {"ids": active, **others})
+                party = party_of(wish.requester)
+                # A withdrawal may end a check until it is locked, so look again afterwards.
+                keep_from_joining(connection, _not_yet_joined(connection, active, party))
                 fresh, active, needed = _sorted_out(connection, domains, wish)
-                connection.execute(_WANT_ALSO, {"ids": active, **others})
-                connection.execute(_TAKE_OVER, {"ids": active, **others})
+                add_party(connection, _not_yet_joined(connection, active, party), party)
+                connection.execute(_TAKE_OVER, {"ids": active, "requester": wish.requester})
             if needed:
                 keep_budget(connection, wish.asked_by, wish.pages_per_day)
             fitting = needed[: checks_left(connection, wish.asked_by, wish.pages_per_day)]
@@ -247,6 +229,11 @@ def _sorted_out(
     active = [row.active for row in rows if row.active is not None]
     needed = [row.domain for row in rows if row.active is None and not row.fresh]
     return len(rows) - len(active) - len(needed), active, needed
+
+
+def _not_yet_joined(connection: Connection, fetch_ids: Sequence[int], party: str) -> list[int]:
+    checks = read_parties(connection, fetch_ids, with_ended=True)
+    return [check.fetch_id for check in checks if party not in check]
 
 
 def _make(connection: Connection, domains: Sequence[str], wish: BulkRequest) -> int:

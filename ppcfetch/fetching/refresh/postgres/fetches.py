@@ -26,9 +26,10 @@ from ppcfetch.fetching.refresh.postgres.agreement import agree, join_billed, rea
 from ppcfetch.fetching.refresh.postgres.budget import limit_reached
 from ppcfetch.fetching.refresh.postgres.ends import cancel_fetch
 from ppcfetch.fetching.refresh.postgres.promotion import (
+    count_as_promoted,
     promote_on_request,
     promote_on_visit,
-    stays_in_bulk,
+    require_room_to_promote,
 )
 from ppcfetch.fetching.refresh.postgres.requesters import add_consent, add_requester, keep_active
 from ppcfetch.fetching.refresh.postgres.spending import read_sizes
@@ -189,8 +190,7 @@ def _join(connection: Connection, request: Request, active: Row[Any]) -> None:
         promote_on_visit(connection, request, fetch)
         return
     if POOLS[request.reason] is Pool.INTERACTIVE and not request.is_visit:
-        if stays_in_bulk(connection, request, fetch):
-            return
+        require_room_to_promote(connection, request, fetch)
         quota = read_quota(connection)
         if quota and not join_billed(connection, quota, request, fetch):
             return
@@ -213,10 +213,15 @@ def _answer_with_stopped(connection: Connection, request: Request) -> Row[Any] |
     consents = quota is None if request.gives_consent is None else request.gives_consent
     if not consents or POOLS[request.reason] is not Pool.INTERACTIVE:
         return stopped if stopped.is_recent else None
-    if not read_all(connection, quota, request, fetch_of(stopped)):
+    if refusal := limit_reached(connection, request.asked_by, request.limit, None):
+        raise refusal
+    fetch = fetch_of(stopped)
+    if not read_all(connection, quota, request, fetch):
         return None
-    if request.asked_by is not None:
-        add_requester(connection, stopped.id, request.asked_by)
+    add_requester(connection, fetch.id, request.asked_by)
+    promote_on_request(connection, request, fetch)
+    if quota is None and request.asked_by and request.asked_by != fetch.asked_by:
+        count_as_promoted(connection, fetch.id, request.asked_by)  # No meter charges the person.
     return connection.execute(_ACTIVE, values).one()
 
 

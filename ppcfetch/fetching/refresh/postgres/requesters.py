@@ -5,7 +5,9 @@ from collections.abc import Sequence
 from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.fetching.refresh.parties import COMMAND
 from ppcfetch.fetching.refresh.postgres.ends import cancel_fetch, stop_check
+from ppcfetch.fetching.refresh.postgres.parties import add_party, leave_checks, lock_parties
 from ppcfetch.infrastructure.database.engine import translated
 
 # Requests for the same fetch and withdrawals wait for each other, so that nobody is added to what
@@ -26,8 +28,6 @@ SELECT :fetch, id, clock_timestamp() FROM users WHERE id = :user
 ON CONFLICT (fetch_id, user_id) DO NOTHING
 """)
 
-_WANT_ALSO = text("UPDATE fetches SET also_wanted = true WHERE id = :fetch")
-
 _INCLUDES = text("""
 SELECT EXISTS (SELECT FROM followers WHERE fetch_id = :fetch AND user_id = :user)
 """)
@@ -36,16 +36,6 @@ _REQUESTED_BY = text("""
 SELECT fetches.domain FROM followers JOIN fetches ON fetches.id = followers.fetch_id
 WHERE followers.user_id = :user AND fetches.state = 'active'
 ORDER BY fetches.id LIMIT :count
-""")
-
-# What a command, an import or the schedule requests is a request as well. There is no row if the
-# fetch has ended, or if this person does not request it.
-_HAS_OTHERS = text("""
-SELECT reason <> 'person' OR also_wanted
-    OR EXISTS (SELECT FROM followers WHERE fetch_id = fetches.id AND user_id <> :user)
-FROM fetches
-WHERE id = :fetch AND state = 'active'
-    AND EXISTS (SELECT FROM followers WHERE fetch_id = fetches.id AND user_id = :user)
 """)
 
 _REMOVE = text("DELETE FROM followers WHERE fetch_id = :fetch AND user_id = :user")
@@ -59,13 +49,14 @@ UPDATE jobs SET task = (task - 'unconfirmed') || jsonb_build_object(
 WHERE id = :job AND task ? 'confirmed_by'
 """)
 
+# `withdrawn_at` tells the schedule to end the person's agreement for their watch of the domain.
 _REMOVE_CONSENT = text("""
-UPDATE jobs
-SET task = jsonb_set(task, '{confirmed_by}', (task -> 'confirmed_by') - CAST(:who AS text)),
-    payer = coalesce(((task -> 'confirmed_by') - CAST(:who AS text)) ->> -1, payer)
-WHERE id = (SELECT job_id FROM fetches WHERE id = :fetch)
-    AND (task -> 'confirmed_by') ? CAST(:who AS text)
-RETURNING id, task -> 'confirmed_by' = '[]' AS was_last
+UPDATE jobs SET task = task || jsonb_build_object(
+    'confirmed_by', (task -> 'confirmed_by') - CAST(:who AS text),
+    'withdrawn_at', coalesce(task -> 'withdrawn_at', '{}')
+        || jsonb_build_object(CAST(:who AS text), clock_timestamp())
+)
+WHERE id = :job AND task ? 'confirmed_by'
 """)
 
 # Otherwise the schedule would at once continue what the person has stopped.
@@ -91,8 +82,15 @@ def add_requester(connection: Connection, fetch_id: int, user_id: int | None) ->
 
     Either locks the fetch, so its job has to be locked before.
     """
-    statement = _WANT_ALSO if user_id is None else _ADD
-    connection.execute(statement, {"fetch": fetch_id, "user": user_id})
+    if user_id is None:
+        add_party(connection, [fetch_id], COMMAND)
+    else:
+        connection.execute(_ADD, {"fetch": fetch_id, "user": user_id})
+
+
+def is_requester(connection: Connection, fetch_id: int, user_id: int | None) -> bool:
+    """Return whether a person has requested a fetch, and has not withdrawn."""
+    return bool(connection.scalar(_INCLUDES, {"fetch": fetch_id, "user": user_id}))
 
 
 def add_consent(connection: Connection, job_id: int, user_id: int | None) -> None:
@@ -101,12 +99,24 @@ def add_consent(connection: Connection, job_id: int, user_id: int | None) -> Non
     connection.execute(_ADD_CONSENT, {"job": job_id, "who": who})
 
 
-def _remove_consent(connection: Connection, fetch_id: int, user_id: int) -> None:
-    """Take back a person's consent. If it was the last one, the check ends as at its ceiling."""
-    job = connection.execute(_REMOVE_CONSENT, {"fetch": fetch_id, "who": str(user_id)}).first()
-    if job and job.was_last:
-        stop_check(connection, job.id, "it was stopped: the rest is read when somebody asks for it")
+def _withdraw(connection: Connection, fetch_id: int, user_id: int) -> bool:
+    connection.execute(_ONE_BY_ONE, {"fetch": fetch_id})
+    person = f"user:{user_id}"
+    check = next(iter(lock_parties(connection, [fetch_id])), None)
+    if check is None or person not in check:
+        return False
+    if not check.is_wanted_by_others([person]):
+        cancel_fetch(connection, fetch_id)
+        return False
+    connection.execute(_REMOVE_CONSENT, {"job": check.job_id, "who": str(user_id)})
+    if check.agreed == (str(user_id),):  # None of the others has agreed to pay for the rest.
+        why = "it was stopped: the rest is read when somebody asks for it"
+        stop_check(connection, check.job_id, why)
         connection.execute(_HOLD_BACK, {"fetch": fetch_id})
+    else:
+        leave_checks(connection, [check], [person])
+    connection.execute(_REMOVE, {"fetch": fetch_id, "user": user_id})
+    return True
 
 
 class PostgresRequesters:
@@ -119,8 +129,7 @@ class PostgresRequesters:
     def include(self, fetch_id: int, user_id: int) -> bool:
         """Return whether a person requests a fetch."""
         with translated(), self._reading.begin() as connection:
-            asked = {"fetch": fetch_id, "user": user_id}
-            return connection.execute(_INCLUDES, asked).scalar_one() is True
+            return is_requester(connection, fetch_id, user_id)
 
     def active_of(self, user_id: int, count: int) -> Sequence[DomainName]:
         """Return the domains of active fetches that a person requests, oldest first."""
@@ -131,15 +140,8 @@ class PostgresRequesters:
     def withdraw(self, fetch_id: int, user_id: int) -> bool:
         """Withdraw a person's request; without any request left, the fetch ends.
 
-        Their consent to read all goes with it. Return whether somebody else wants the fetch.
+        Their consent to read all goes with it, and somebody who remains pays for the rest.
+        Return whether somebody else wants the fetch.
         """
-        asked = {"fetch": fetch_id, "user": user_id}
         with translated(), self._writing.begin() as connection:
-            connection.execute(_ONE_BY_ONE, {"fetch": fetch_id})
-            has_others = connection.scalar(_HAS_OTHERS, asked)
-            if has_others:
-                _remove_consent(connection, fetch_id, user_id)
-                connection.execute(_REMOVE, asked)
-            elif has_others is not None:
-                cancel_fetch(connection, fetch_id)
-        return has_others is True
+            return _withdraw(connection, fetch_id, user_id)

@@ -155,6 +155,24 @@ def test_the_watcher_s_stop_holds_until_a_new_agreement(start, begun_by):
     assert read_whole(site) == [OAK]
 
 
+def test_the_watcher_s_stop_holds_although_a_colleague_has_chosen_read_all_too(start):
+    site = small_site(start)
+    watch_rival(site, OAK, Account(850, 50))
+    ben = Person(site.site, "ben", operator=False)
+    site.agree()
+    site.press(OAK)
+    ben.post(f"/domains/{OAK}/refresh", read_all="yes")
+
+    site.ada.post(f"/domains/{OAK}/stop")
+    payers = site.postgres.run("SELECT payer FROM jobs WHERE kind = 'walk' AND state = 'queued'")
+    assert payers == [(str(ben.id),)]
+    ben.post(f"/domains/{OAK}/stop")
+    site.passes(HOUR)
+
+    assert site.billed == 3
+    assert "Somebody stopped the check that you agreed to." in question(site)
+
+
 def test_a_colleague_s_stop_ends_no_agreement(start):
     site = small_site(start)
     watch_rival(site, OAK, Account(850, 50))

@@ -96,6 +96,9 @@ class Lists(Stage):
             one.domains for one in self.model.lists.values() if one.owner not in self.model.disabled
         ]
         ended = before.keys() - self.product.running().keys()
+        # A shared check ends too, if the others have withdrawn before.
+        shared = {name for name in kept.domains if name in before and before[name].also_wanted}
+        ended -= shared.difference(self.model.wanted(), *others)
         expect(
             "a list's own checks end with it", ended, own.difference(self.model.wanted(), *others)
         )

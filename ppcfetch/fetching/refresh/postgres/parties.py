@@ -1,0 +1,147 @@
+"""Store who wants a check. `refresh/parties.py` has the rules, and explains what a party is.
+
+People are rows of `followers`. The other parties are listed under `wanted_by` in the job's task.
+That key is missing until one of them joins or withdraws: only the party that queued it is there.
+"""
+
+import json
+from collections.abc import Collection, Mapping, Sequence
+from typing import Any
+
+from sqlalchemy import Connection, Row, text
+
+from ppcfetch.fetching.refresh.fetch import FetchReason
+from ppcfetch.fetching.refresh.parties import COMMAND, IMPORT, UNKNOWN, Parties, party_of
+from ppcfetch.fetching.refresh.postgres.spending import LIMIT_CODES
+
+_LOCK_JOBS = text("""
+SELECT FROM jobs
+WHERE id = ANY(ARRAY(SELECT job_id FROM fetches WHERE id = ANY(CAST(:ids AS bigint[]))))
+ORDER BY id FOR UPDATE
+""")
+
+# Each job is looked up separately (OFFSET 0), so that no batch of an import reads the whole table.
+_READ_PARTIES = text("""
+SELECT id, job_id, reason, asked_by, also_wanted, payer,
+    task -> 'wanted_by' AS wanted_by, task -> 'confirmed_by' AS confirmed_by,
+    coalesce(promoted_from, requester, '') AS requester,
+    CASE WHEN promoted_from IS NOT NULL THEN promoted_by END AS visitor,
+    promoted_at IS NOT NULL AND promoted_by IS NULL AS is_promoted_by_command,
+    ARRAY(SELECT user_id FROM followers WHERE fetch_id = fetches.id ORDER BY joined_at) AS people
+FROM fetches
+LEFT JOIN LATERAL (
+    SELECT task, payer, requester FROM jobs WHERE jobs.id = fetches.job_id OFFSET 0
+) job ON true
+WHERE id = ANY(CAST(:ids AS bigint[])) AND (finished_at IS NULL OR :with_ended)
+ORDER BY id
+""")
+
+_STORE_PARTIES = text("""
+UPDATE jobs
+SET task = task || jsonb_build_object('wanted_by', CAST(:parties AS jsonb) -> CAST(id AS text))
+WHERE id = ANY(CAST(:jobs AS bigint[]))
+""")
+
+# The flag outlasts the job, and older releases read nothing else.
+_MARK_ALSO_WANTED = text("""
+WITH wanted AS (
+    SELECT id FROM fetches WHERE id = ANY(CAST(:ids AS bigint[])) AND NOT also_wanted
+    ORDER BY id FOR UPDATE
+)
+UPDATE fetches SET also_wanted = true WHERE id = ANY(ARRAY(SELECT id FROM wanted))
+""")
+
+_CHANGE_PAYER = text("""
+UPDATE jobs SET payer = :payer, max_searches = CASE WHEN :keeps_ceiling THEN max_searches END
+WHERE id = :job
+""")
+
+_END_WAIT_FOR_PAYER = text("""
+UPDATE jobs SET wait_reason = NULL, error = NULL, due_at = least(due_at, clock_timestamp())
+WHERE id = :job AND wait_reason = ANY(CAST(:limits AS text[]))
+""")
+
+
+def read_parties(
+    connection: Connection, fetch_ids: Sequence[int], *, with_ended: bool = False
+) -> list[Parties]:
+    """Return who wants each of the checks, by default only of the active ones."""
+    rows = connection.execute(_READ_PARTIES, {"ids": fetch_ids, "with_ended": with_ended})
+    return [_parties_of(row) for row in rows]
+
+
+def lock_parties(
+    connection: Connection, fetch_ids: Sequence[int], *, with_ended: bool = False
+) -> list[Parties]:
+    """Lock the jobs of the checks, so that their parties can be changed, and read the parties."""
+    connection.execute(_LOCK_JOBS, {"ids": fetch_ids})
+    return read_parties(connection, fetch_ids, with_ended=with_ended)
+
+
+def add_party(connection: Connection, fetch_ids: Sequence[int], party: str) -> None:
+    """Note that a list, a watch, an import or a command wants some active or stopped checks."""
+    checks = lock_parties(connection, fetch_ids, with_ended=True)
+    joined = [check for check in checks if party not in check]
+    _store_parties(connection, {check.job_id: (*check.background, party) for check in joined})
+    connection.execute(_MARK_ALSO_WANTED, {"ids": [check.fetch_id for check in joined]})
+
+
+def leave_checks(
+    connection: Connection, checks: Sequence[Parties], leaving: Collection[str]
+) -> list[Parties]:
+    """Leave locked checks, with their cost, to the others who want them.
+
+    Return the checks that nobody else wants. Those are unchanged, for the caller to end.
+    """
+    unwanted, remaining = [], {}
+    for check in checks:
+        if not check.is_wanted_by_others(leaving):
+            unwanted.append(check)
+            continue
+        if (background := check.without(leaving).background) != check.background:
+            remaining[check.job_id] = background
+        if payer := check.next_payer(leaving):
+            terms = {"payer": payer.account, "keeps_ceiling": payer.keeps_ceiling}
+            connection.execute(_CHANGE_PAYER, {"job": check.job_id, **terms})
+            connection.execute(_END_WAIT_FOR_PAYER, {"job": check.job_id, "limits": LIMIT_CODES})
+    _store_parties(connection, remaining)
+    return unwanted
+
+
+def _store_parties(connection: Connection, by_job: Mapping[int, Sequence[str]]) -> None:
+    if by_job:
+        connection.execute(_STORE_PARTIES, {"jobs": list(by_job), "parties": json.dumps(by_job)})
+
+
+def _parties_of(row: Row[Any]) -> Parties:
+    return Parties(
+        fetch_id=row.id,
+        job_id=row.job_id,
+        queued_by=_queued_by(row),
+        people=tuple(f"user:{user_id}" for user_id in row.people if user_id != row.visitor),
+        background=_background_parties(row),
+        visitor=f"user:{row.visitor}" if row.visitor in row.people else None,
+        payer=row.payer or str(row.asked_by or COMMAND),
+        agreed=tuple(row.confirmed_by or ()),
+    )
+
+
+def _queued_by(row: Row[Any]) -> str | None:
+    reason = FetchReason(row.reason)
+    if reason is FetchReason.PERSON:
+        return None
+    if reason is FetchReason.COMMAND:
+        return COMMAND
+    if row.asked_by is None:  # An import, perhaps into a list, or the check of a deleted account.
+        return party_of(row.requester)
+    return f"lists:{row.asked_by}" if reason is FetchReason.IMPORT else f"schedule:{row.asked_by}"
+
+
+def _background_parties(row: Row[Any]) -> tuple[str, ...]:
+    if row.wanted_by is not None:
+        return tuple(row.wanted_by)
+    first = _queued_by(row)
+    # Older releases set `also_wanted` for a repeated import too, which is not another party.
+    has_others = row.is_promoted_by_command if first == IMPORT else row.also_wanted
+    parties = (first,) if first else ()
+    return (*parties, UNKNOWN) if has_others else parties

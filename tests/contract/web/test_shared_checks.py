@@ -1,0 +1,242 @@
+"""Several parties want one check: it goes on while any of them remains, and at their cost."""
+
+import pytest
+
+from ppcfetch.fetching.refresh.fetch import FetchReason
+from ppcfetch.fetching.refresh.postgres.budget import pages_read
+from ppcfetch.fetching.refresh.request import Request
+from tests.contract.database_rig import stop_at_ceiling
+from tests.contract.web.test_promotion import SHOPS, call_off_imports, post, queue, visit
+from tests.support.site import ADA, BOB, DOMAIN, OPERATOR
+
+# Ada, an import or a command queues a check at a provider, and Bob or another party joins it.
+# The columns say who pays: once both want it, if only the first withdraws, and if only the second
+# does. "site" is no person. "asks" waits for a new "Read all". A command cannot withdraw.
+TABLE = """
+person   visit             ada   bob    ada
+person   button            ada   bob    ada
+person   api               ada   bob    ada
+person   read_all          bob   bob    asks
+person   list              ada   bob    ada
+person   import            ada   site   ada
+person   command           ada   site   -
+list     visit             ada   ended  ada
+list     button            ada   bob    ada
+list     api               ada   bob    ada
+list     read_all          bob   bob    asks
+list     visit+read_all    bob   bob    asks
+list     visit+button      ada   bob    ada
+list     list              ada   bob    ada
+list     command           ada   site   -
+watch    visit             ada   ended  ada
+watch    button            bob   bob    ada
+watch    api               bob   bob    ada
+watch    read_all          bob   bob    asks
+watch    list              ada   bob    ada
+import   visit             site  site   site
+import   button            site  site   site
+import   api               site  site   site
+import   read_all          bob   bob    asks
+import   list              site  site   site
+import   command           site  site   -
+import   command_read_all  site  site   -
+command  visit             site  -      site
+command  button            site  -      site
+command  api               site  -      site
+command  read_all          bob   -      asks
+"""
+
+
+def cases():
+    for line in TABLE.strip().splitlines():
+        queued, joined, together, *outcomes = line.split()
+        for leaver, outcome in zip(("first", "second"), outcomes, strict=True):
+            if outcome != "-":
+                marks = () if queued == "list" else pytest.mark.proof
+                yield pytest.param(queued, joined, together, leaver, outcome, marks=marks)
+
+
+@pytest.fixture
+def billed(site):
+    site.run("INSERT INTO quota (source, per_month) VALUES ('serpapi', 10000)")
+    return site
+
+
+def request_by_api(site, user, domain=DOMAIN):
+    key = site.services.keys.create(user.id, "checks", may_request=True)
+    headers = {"Authorization": f"Bearer {key}"}
+    return site.visitor().post(f"/api/v1/domains/{domain}/checks", headers=headers).status_code
+
+
+def reach_ceiling(site):
+    site.run("UPDATE fetches SET pages = 20 WHERE domain = :domain", domain=DOMAIN.name)
+    stop_at_ceiling(site.engine, DOMAIN)
+
+
+def want(site, way, user):
+    """Request the check in one way. Return a function that withdraws, or None for a command."""
+    reads_all = way.endswith("read_all")
+    if reads_all:
+        reach_ceiling(site)
+    if way.startswith("command"):
+        request = Request(DOMAIN, FetchReason.COMMAND, gives_consent=reads_all or None)
+        site.services.fetches.request(request)
+        return None
+    if way == "import":
+        queue(site)
+        return lambda: call_off_imports(site)
+    if way in {"list", "watch"}:
+        list_id = site.services.lists.create(user.id, "Shops", [DOMAIN])
+        reason = FetchReason.SCHEDULE if way == "watch" else FetchReason.IMPORT
+        queue(site, reason=reason, owner=user.id)
+        return lambda: site.services.lists.delete(list_id, user.id)
+    if way == "api":
+        assert request_by_api(site, user) == 202
+    elif way == "visit":
+        visit(site, user)
+    else:
+        post(site, user, read_all="yes" if reads_all else "no")
+    return lambda: post(site, user, form="stop")
+
+
+def who_pays(site):
+    active = site.run("""
+        SELECT coalesce(payer, CAST(asked_by AS text)) AS payer
+        FROM fetches JOIN jobs ON jobs.id = job_id WHERE fetches.state = 'active'
+    """)
+    if not active:
+        return "asks" if site.run("SELECT FROM stopped_checks") else "ended"
+    return {str(ADA.id): "ada", str(BOB.id): "bob", "command": "site", None: "site"}[
+        active[0].payer
+    ]
+
+
+@pytest.mark.parametrize(("queued", "joined", "together", "leaver", "outcome"), list(cases()))
+def test_a_check_goes_on_for_whoever_remains(billed, *, queued, joined, together, leaver, outcome):
+    first = want(billed, queued, ADA)
+    for way in joined.split("+"):
+        second = want(billed, way, BOB)
+    assert who_pays(billed) == together
+    withdraw, withdraw_last = (first, second) if leaver == "first" else (second, first)
+
+    withdraw()
+    assert who_pays(billed) == outcome
+
+    if withdraw_last and outcome != "asks":
+        withdraw_last()
+        assert who_pays(billed) == "ended"
+
+
+def test_a_new_payer_inherits_neither_an_agreed_price_nor_a_wait_for_an_allowance(billed):
+    delete_list = want(billed, "list", ADA)
+    want(billed, "button", BOB)
+    billed.run("""
+        UPDATE jobs SET max_searches = 80, wait_reason = 'daily_allowance',
+            due_at = now() + interval '1 hour'
+    """)
+
+    delete_list()
+
+    terms = billed.run("SELECT max_searches, wait_reason, due_at <= now() FROM jobs")
+    assert terms == [(None, None, True)]
+
+
+def test_a_person_whose_own_list_wants_the_check_goes_on_paying(billed):
+    stop = want(billed, "person", ADA)
+    want(billed, "button", BOB)
+    want(billed, "list", ADA)
+
+    stop()
+
+    assert who_pays(billed) == "ada"
+
+
+def test_the_request_of_a_third_person_does_not_make_a_visitor_pay(billed):
+    delete_list = want(billed, "list", ADA)
+    want(billed, "visit", BOB)
+    stop = want(billed, "button", OPERATOR)
+
+    stop()
+    delete_list()
+
+    assert who_pays(billed) == "ended"
+
+
+def test_a_command_that_joins_after_a_visit_keeps_an_imported_check(site):
+    queue(site)
+    stop = want(site, "visit", BOB)
+    want(site, "command", None)
+
+    stop()
+
+    assert call_off_imports(site) == 0
+
+
+@pytest.mark.parametrize(
+    ("queued", "mark", "outcome"),
+    [
+        ("person", "UPDATE fetches SET also_wanted = true", "ada"),
+        ("list", "UPDATE fetches SET also_wanted = true", "ada"),
+        ("import", "UPDATE fetches SET also_wanted = true", "ended"),
+        ("import", "UPDATE fetches SET promoted_at = now()", "site"),
+    ],
+)
+def test_requests_that_an_older_release_has_stored_count_as_before(site, queued, mark, outcome):
+    withdraw = want(site, queued, ADA)
+    site.run(mark)
+
+    withdraw()
+
+    assert who_pays(site) == outcome
+
+
+@pytest.mark.parametrize("limit", ["fetches_at_once", "pages_per_day"])
+def test_the_api_refuses_a_request_that_it_does_not_store(site, limit):
+    limited = site.variant(**{limit: 1})
+    queue(site, SHOPS[:2], owner=ADA.id)
+
+    statuses = [request_by_api(limited, BOB, domain) for domain in (*SHOPS[:2], SHOPS[0])]
+
+    assert statuses == [202, 409, 202]
+    assert len(site.run("SELECT FROM followers")) == 1
+
+
+def test_the_api_refuses_to_take_a_check_over_without_searches_left(billed):
+    want(billed, "person", ADA)
+    billed.run("UPDATE jobs SET wait_reason = 'daily_allowance'")
+    billed.run("""
+        INSERT INTO spending (sent_at, user_id, purpose, searches)
+        SELECT now(), id, 'ordinary', 5 FROM users
+    """)
+    limited = billed.variant(pages_per_day=5)
+
+    assert [request_by_api(limited, user) for user in (BOB, ADA)] == [409, 202]
+
+
+@pytest.mark.parametrize(
+    ("owner", "waits_for", "status"),
+    [(ADA, "daily_allowance", 202), (BOB, "daily_allowance", 409), (ADA, None, 409)],
+)
+def test_only_a_wait_for_another_payer_frees_a_place(site, owner, waits_for, status):
+    limited = site.variant(fetches_at_once=2)
+    queue(site, SHOPS[:2], owner=owner.id)
+    for domain in SHOPS[:2]:
+        visit(limited, BOB, domain)
+
+    site.run("UPDATE jobs SET wait_reason = :why, due_at = now() + '1 hour'", why=waits_for)
+
+    assert request_by_api(limited, BOB) == status
+
+
+def test_reading_all_of_the_check_of_others_keeps_to_a_person_s_limits(site):
+    limited = site.variant(fetches_at_once=1)
+    queue(site)
+    reach_ceiling(site)
+    post(limited, BOB, SHOPS[0])
+
+    post(limited, BOB, read_all="yes", status=409)
+
+    post(limited, BOB, SHOPS[0], form="stop")
+    post(limited, BOB, read_all="yes")
+    assert request_by_api(limited, BOB, SHOPS[1]) == 409
+    assert site.services.catalogue.read(pages_read, BOB.id) == 20
