@@ -24,3 +24,7 @@ def test_many_advertisers_and_a_warning_leave_room_for_the_ads(window, site, add
     assert top("#summary") < top("#warnings") < top(".ad") < 800
     page.set_viewport_size({"width": 390, "height": 800})
     assert top("#warnings") < top(".ad") < top("#latest")
+
+    page.set_viewport_size({"width": 1000, "height": 800})
+    page.goto(f"{address}{PAGE}?all=payers")
+    assert page.locator(".below-chart").bounding_box()["width"] > 900, "a table needs the room"
