@@ -206,11 +206,11 @@ def test_nothing_moves_when_the_bar_changes_and_each_state_is_announced_once(
     announced = page.locator("#voice").text_content()
     ended = a_fetch(id=42, asked_at=NOW - timedelta(seconds=9), finished_at=NOW)
     store(site, ended, LONG_AGO, count=251)
-    expect(page.get_by_role("region", name="Freshness")).to_contain_text("Checked just now.")
+    expect(page.get_by_role("region", name="Freshness")).to_contain_text("Checked just now:")
 
     assert (during, page.evaluate(top)) == (before, before)
     assert announced == ""
-    expect(page.locator("#voice")).to_contain_text("Checked just now.")
+    expect(page.locator("#voice")).to_contain_text("Checked just now:")
     assert page.locator("[hx-get]").count() == 0
 
 

@@ -1,12 +1,11 @@
 """What a check has found, in words for the freshness bar and for the check's own page."""
 
-from datetime import UTC
-
 from flask import url_for
 from markupsafe import Markup
 
 from ppcfetch.catalogue.pages.check import CheckOutcome, read_outcome
 from ppcfetch.catalogue.views import DomainPage
+from ppcfetch.days import archive_day
 from ppcfetch.fetching.refresh.fetch import Fetch, FetchState
 from ppcfetch.words import _, day_in_words, plural
 from web.domain_page.bar import NOTHING
@@ -40,7 +39,7 @@ def link_to_outcome(page: DomainPage) -> Markup:
     outcome = _cached_outcome(page, fetch)
     if outcome.before is None:
         return NOTHING
-    since = day_in_words(outcome.before.astimezone(UTC).date(), page.now.astimezone(UTC).date())
+    since = day_in_words(archive_day(outcome.before), archive_day(page.now))
     words = describe_new_ads(fetch, outcome, since)
     if not words:
         return NOTHING

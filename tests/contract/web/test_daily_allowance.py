@@ -126,8 +126,10 @@ def test_buttons_give_way_to_that_time_with_the_last_page(
     limited.store(
         a_fetch(asked_at=LAST_WEEK, finished_at=LAST_WEEK, **latest), ads=[an_ad(7)], count=1
     )
-    list_id = limited.services.lists.create(ADA.id, "Shops", [DOMAIN, DomainName("new.example")])
-    limited.services.watches.add(ADA.id, DOMAIN)
+    domains = [DOMAIN, DomainName("new.example")]
+    list_id = limited.services.lists.create(ADA.id, "Shops", domains)
+    for domain in domains:
+        limited.services.watches.add(ADA.id, domain)
     ada, paths = limited.signed_in(), (ADDRESS, "/", f"/lists/{list_id}")
 
     def has_button(path: str) -> bool:

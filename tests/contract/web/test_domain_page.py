@@ -1,7 +1,7 @@
 """The domain page: what it shows and at which address, and how it fills during a fetch."""
 
 import re
-from datetime import UTC, datetime, timedelta
+from datetime import timedelta
 from hashlib import sha256
 from typing import Any
 
@@ -344,7 +344,7 @@ def test_a_check_has_a_page_with_its_new_and_changed_ads(site: Site) -> None:
     assert "This was the first complete check. It found 231 ads." in begun
     assert 'class="ad"' not in begun
     for part in (
-        f"1 new ad since the previous check, on {day(datetime.now(UTC) - timedelta(days=3))}.",
+        f"1 new ad since the previous check, on {day(archive_today() - timedelta(days=3))}.",
         "Requested by a person",
         "231 ads on 3 pages of the archive, in 46 seconds",
         "were incomplete or malformed",
