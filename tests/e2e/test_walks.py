@@ -97,6 +97,25 @@ def test_if_ads_never_stop_changing_none_is_missing_after_any_fetch(deployment: 
         assert deployment.stored(DOMAIN).keys() == deployment.truth(DOMAIN).keys(), number
 
 
+@pytest.mark.proof
+def test_a_walk_that_cannot_catch_up_leaves_the_rest_to_the_next_check(
+    deployment: Deployment,
+) -> None:
+    deployment.settings["PPCFETCH_OVERLAP_HOURS"] = "0"
+    deployment.behave(churn_per_page=120)
+    deployment.start_worker()
+
+    walked = fetch(deployment)
+
+    assert 4 * WALK <= walked["pages"] < 5 * WALK
+    assert (walked["unseen"], walked["lost"]) == (None, 0)
+
+    deployment.behave(churn_per_page=0)
+    fetch(deployment)
+
+    assert_truth(deployment, DOMAIN)
+
+
 @pytest.mark.parametrize(
     ("fault", "pages", "reason"),
     [

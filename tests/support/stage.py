@@ -15,6 +15,7 @@ from ppcfetch.archive.ports import Archive
 from ppcfetch.errors import ArchiveUnreadable, Retryable
 from ppcfetch.fetching.refresh.fetch import WALK, FetchReason
 from ppcfetch.fetching.refresh.request import RefreshResult, Request, request_refresh
+from ppcfetch.fetching.walk.billing import History
 from ppcfetch.fetching.walk.run_job import Progress, run_job
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Budget, Limits
@@ -244,6 +245,7 @@ class Stage:
             clock=self.clock,
             patience=self.limits.lease,
             ask_above=self.ask_above,
+            read_history=lambda task: History(found=self.database.get(task.fetch_id).found),
         )
 
     def sweep(

@@ -27,6 +27,8 @@ class History:
     """The newest last shown time when the last one began. What it missed was shown later."""
     has_waited: bool = False
     """Whether this check stored its last page over an hour ago."""
+    found: int = 0
+    """The ads that this check has found so far, each counted once."""
 
     def query_for(self, query: Query, job: Job, before: Checkpoint) -> Query:
         """Return the query of the next page, past the cache if the point is to ask again."""

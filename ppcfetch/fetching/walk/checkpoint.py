@@ -5,12 +5,15 @@ where the walk has already been. So a walk runs in laps: lap 0 reads what the fe
 each further lap reads from the top down to where the lap before it began. The walk ends once a lap
 fits on one page, which is a look at one moment.
 
-Only after such a last lap are ads reported as unseen.
+Only after such a last lap are ads reported as unseen. If ads move as fast as the walk reads, the
+walk ends without one. The ads that it has missed were shown after it began, which is where the next
+check looks.
 """
 
 from collections.abc import Mapping
 from dataclasses import dataclass, fields, replace
 from datetime import datetime
+from math import ceil
 from typing import Any
 
 from ppcfetch.archive.ad import ArchivePage
@@ -28,6 +31,16 @@ MAX_RESTARTS = 5
 """After rejected cursors, in one walk. Each repeats the requests of its lap."""
 _LONG_LAP = 20
 """From so many pages on, one more at the top adds at most 5 % to a provider's bill."""
+_HOPELESS_READS = 4
+"""How many times a walk reads the pages that its ads fill, before it may give up.
+
+Catching up with two million ads at Google's pace takes up to 1.7 times their pages, and twice that
+if all the ads move during an outage.
+"""
+_HOPELESS_EXTRA_PAGES = 20
+"""The fewest pages that a walk reads beyond those that its ads fill, before it may give up."""
+_SHRINKING_SHARE = 0.75
+"""A lap below this share of the walk's average lap shows that the walk is catching up."""
 
 _TIMES = frozenset({"oldest", "newest", "until"})
 
@@ -127,12 +140,17 @@ class Checkpoint:
         return next_cursor is not None and next_cursor in {self.cursor, self.mark}
 
 
-def checkpoint_after(before: Checkpoint, page: ArchivePage) -> Checkpoint:
+def checkpoint_after(
+    before: Checkpoint, page: ArchivePage, *, walk_pages: int = 0, found: int = 0
+) -> Checkpoint:
     """Return the checkpoint after a page that is about to be stored.
 
     A page that breaks the order takes `until` away: the lap then reads to the archive's end. So
     does an end of lap 0 that comes before any ad older than `until`: it has read everything there
     is. Ads without a date and single rows out of order are ignored.
+
+    `walk_pages` counts the pages of all laps, including this page, and `found` the different ads
+    so far. With both, a walk that cannot catch up with the top ends before `MAX_LAPS`.
     """
     times = times_of(page.ads)
     shown = without_strays(times) or times
@@ -147,24 +165,23 @@ def checkpoint_after(before: Checkpoint, page: ArchivePage) -> Checkpoint:
     # Brent: the mark moves whenever the number of pages is a power of two. Any circle of cursors
     # then meets it within two rounds, however long the walk is.
     moves_mark = pages & (pages - 1) == 0
-    return _next_lap(
-        Checkpoint(
-            cursor=page.next_cursor,
-            mark=page.next_cursor if moves_mark else before.mark,
-            oldest=oldest or before.oldest,
-            newest=before.newest if before.lap_pages else newest_on(page),
-            until=until,
-            lap=before.lap,
-            lap_pages=pages,
-            whole=before.whole if before.lap else until is None,
-            dirty=dirty,
-            restarted=before.restarted,
-            restarts=before.restarts,
-            rejected_after=before.rejected_after,
-            ended=at_end or arrived,
-            leaves_top=before.leaves_top,
-        )
+    walked = Checkpoint(
+        cursor=page.next_cursor,
+        mark=page.next_cursor if moves_mark else before.mark,
+        oldest=oldest or before.oldest,
+        newest=before.newest if before.lap_pages else newest_on(page),
+        until=until,
+        lap=before.lap,
+        lap_pages=pages,
+        whole=before.whole if before.lap else until is None,
+        dirty=dirty,
+        restarted=before.restarted,
+        restarts=before.restarts,
+        rejected_after=before.rejected_after,
+        ended=at_end or arrived,
+        leaves_top=before.leaves_top,
     )
+    return walked if _is_hopeless(walked, walk_pages, found) else _next_lap(walked)
 
 
 def newest_on(page: ArchivePage) -> datetime | None:
@@ -208,6 +225,20 @@ def keeps_order(before: Checkpoint, page: ArchivePage) -> bool:
     if ceiling and not ceiling.microsecond:  # Perhaps from a provider, which drops the fraction.
         ceiling = ceiling.replace(microsecond=999_999)
     return without_strays(times_of(page.ads), ceiling) is not None
+
+
+def _is_hopeless(walked: Checkpoint, walk_pages: int, found: int) -> bool:
+    """Return whether a walk has read its ads several times over, and its laps do not shrink.
+
+    For 1,500 ads, a lap of 15 pages and four of 13 are hopeless. Neither sign is enough alone: a
+    walk that catches up slowly reads many pages too, and a single outage makes one lap long.
+    """
+    if not found:
+        return False
+    filled_pages = ceil(found / PAGE_SIZE)
+    page_budget = max(_HOPELESS_READS * filled_pages, filled_pages + _HOPELESS_EXTRA_PAGES)
+    average_lap = walk_pages / (walked.lap + 1)
+    return walk_pages >= page_budget and walked.lap_pages >= _SHRINKING_SHARE * average_lap
 
 
 def _next_lap(walked: Checkpoint) -> Checkpoint:

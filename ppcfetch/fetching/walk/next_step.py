@@ -48,6 +48,8 @@ class Position:
     is_advertiser: bool = False
     had_ads: bool = False
     """Whether earlier checks have found ads. Looked up only when the archive itself lists none."""
+    found: int = 0
+    """The ads found so far. Looked up only when reading the top again takes several pages."""
 
     @property
     def has_foreign_cursor(self) -> bool:
@@ -125,7 +127,7 @@ def _believe(at: Position, page: ArchivePage) -> Store:
     if not keeps_order(before, page):
         warning = f"page {at.job.pages + 1} is not ordered by when its ads were last shown"
         page = replace(page, warnings=(*page.warnings, warning))
-    after = checkpoint_after(before, page)
+    after = checkpoint_after(before, page, walk_pages=at.job.pages + 1, found=at.found)
     return Store(page, replace(after, provider=at.provider) if after.cursor else after)
 
 

@@ -102,7 +102,8 @@ def run_job(  # noqa: PLR0913 - all but one are named
     The first read of a domain that has more than `ask_above` pages stops there.
     With a `meter`, only that stops a walk, unless the task is to read the newest page.
     With a `provider`, the walk saves searches as `billing.History` describes. Without one,
-    `read_history` tells whether an empty first page is surprising.
+    `read_history` tells whether an empty first page is surprising. With any source, it counts
+    the ads found so far, so that a walk which cannot catch up with the top of the list ends early.
     Raises: LeaseLost, Retryable, Permanent; `queue.outcome.decide` says what each means.
     """
     access = ArchiveAccess(archive, rate_limiter, clock, patience, gate, meter)
@@ -116,6 +117,8 @@ def run_job(  # noqa: PLR0913 - all but one are named
     before = replace(before, is_old=True) if history and history.has_waited else before
     while True:
         at = Position(run.lease.job, before, issuer, history, bool(task.domain.advertiser_id))
+        if before.lap and before.lap_pages:
+            at = replace(at, found=until_answered(run, clock, lambda: read_history(task)).found)
         reply = yield from _ask(run, query, at, access)
         if is_empty(reply) and not provider:
             at = replace(at, had_ads=until_answered(run, clock, lambda: read_history(task)).had_ads)

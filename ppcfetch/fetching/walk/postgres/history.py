@@ -12,7 +12,8 @@ SELECT domains.checked_at IS NOT NULL AS was_checked,
         AS had_ads,
     domains.mark,
     (SELECT progressed_at < now() - interval '1 hour' FROM jobs WHERE id = job_id) IS true
-        AS has_waited
+        AS has_waited,
+    fetches.found
 FROM fetches JOIN domains USING (domain)
 WHERE fetches.id = :fetch
 """)
