@@ -21,7 +21,6 @@ from ppcfetch.errors import NotAllowedNow, PpcFetchError, Unavailable
 from ppcfetch.fetching.refresh.fetch import FetchReason
 from ppcfetch.fetching.refresh.import_domains import Report, import_domains
 from ppcfetch.fetching.refresh.postgres.bulk_request import BulkRequest
-from ppcfetch.fetching.refresh.price import describe_price
 from ppcfetch.settings import load_settings
 from ppcfetch.tracking.lists.cancelling import requester_of
 from ppcfetch.tracking.lists.lists import MAX_DOMAINS
@@ -112,8 +111,7 @@ def _print_price(services: CommandServices, entries: Sequence[Entry], wish: Bulk
     domains = {entry.domain for entry in entries if entry.domain}
     cost = services.catalogue.read(read_cost, domains, wish.window, wish.reach)
     if cost.searches:
-        price = describe_price(min(cost.searches, cost.unattended), cost.unattended)
-        click.echo(f"These checks cost {price}.", err=True)
+        click.echo(f"These checks cost {cost.describe(is_unattended=True)}.", err=True)
 
 
 def _watched(

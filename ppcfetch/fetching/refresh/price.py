@@ -45,6 +45,11 @@ class Size:
     early_count: int | None = None
     """Until a check is complete: the running ads, if a check has read beyond them."""
 
+    @property
+    def is_unknown(self) -> bool:
+        """Whether no check has told anything about the number of ads yet."""
+        return self.checked_at is None and not self.ads
+
 
 @dataclass(frozen=True, slots=True)
 class Price:
@@ -158,10 +163,15 @@ def with_margin(estimate: int) -> int:
     return max(ceil(estimate * 4 / 3), estimate + _CONFIRMATION)
 
 
-def describe_price(estimate: int, ceiling: int) -> str:
-    """Return a price such as "about 60 searches, at most 80"."""
+def describe_price(estimate: int, ceiling: int, *, is_minimum: bool = False) -> str:
+    """Return a price such as "about 60 searches, at most 80".
+
+    With `is_minimum`, it begins with "at least": an unchecked domain counts as one search, but may
+    take any number.
+    """
     searches = plural(estimate, "{} search", "{} searches")
-    return _("about {}, at most {}").format(searches, number(ceiling))
+    words = _("at least {}, at most {}") if is_minimum else _("about {}, at most {}")
+    return words.format(searches, number(ceiling))
 
 
 def _full_check(ads: int) -> int:

@@ -38,6 +38,11 @@ class Cost:
     ordinary: int = 0
     """The part of the estimate that needs no agreement."""
 
+    def describe(self, *, is_unattended: bool = False) -> str:
+        """Return the price in words, which say "at least" if a domain's size is unknown."""
+        ceiling = self.unattended if is_unattended else self.ceiling
+        return describe_price(min(self.searches, ceiling), ceiling, is_minimum=self.unknown > 0)
+
 
 def read_cost(
     connection: Connection,
@@ -57,7 +62,7 @@ def read_cost(
     prices = [price_check(size, reach or WalkScope()) for size in sizes]
     return Cost(
         searches=sum(price.estimate for price in prices),
-        unknown=sum(size.checked_at is None and not size.ads for size in sizes),
+        unknown=sum(size.is_unknown for size in sizes),
         ceiling=sum(price.ceiling for price in prices),
         unattended=sum(price.unattended for price in prices),
         ordinary=sum(min(price.estimate, price.ordinary) for price in prices),

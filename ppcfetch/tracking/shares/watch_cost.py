@@ -80,6 +80,8 @@ def describe_watch_cost(
     words = _("Watching costs about {} searches a month today, unless checks are slowed.")
     if any(size.ads and size.checked_at is None and size.early_count is None for size in sizes):
         words = _("Watching costs up to {} searches a month today, unless checks are slowed.")
+    elif any(size.is_unknown for size in sizes):
+        words = _("Watching costs at least {} searches a month today, unless checks are slowed.")
     limit = _LIMIT.format(number(int(share)))
     price = f"{words.format(number(round(cost)))} {limit}"
     if any(size.partly_read_ads for size in sizes):  # The form that agrees to those has an outlook.

@@ -388,10 +388,10 @@ def test_lists_and_alerts_say_their_cost_before_anything_is_spent(start):
     preview = site.ada.post("/lists/preview", domains="a.example b.example c.example").text
     form = site.ada.get("/brands/a.example").text
 
-    assert "This costs about 3 searches, at most 60." in preview
+    assert "This costs at least 3 searches, at most 60." in preview
     assert "stops at 20 to ask." in preview
     assert "The plan has 2 searches left. That is not enough" in preview
-    assert "Each day this costs 1 search for your domain" in form
+    assert "Each day this costs at least 1 search for your domain" in form
     assert site.billed == 0
 
 

@@ -79,20 +79,33 @@ def test_read_all_keeps_to_the_daily_allowance(start):
 
     assert site.billed == 5
     assert "has used their allowance of searches for 24 hours" in site.page(LARGE)
+    assert "The next check is possible on" in site.page(LARGE)
     site.passes(26 * HOUR, step=26 * HOUR)
     assert site.states() == {LARGE: "done"}
 
 
-def test_read_all_keeps_to_the_daily_allowance_without_a_provider(start):
+def test_read_all_finishes_a_look_up_for_a_quarter_of_the_allowance_without_a_provider(start):
+    site = start("emulator", ASKS_AT_3 | {"pages_per_day": 4})
+    site.look_up(LARGE)
+
+    site.press(LARGE)
+    site.worker.work()
+
+    assert site.states() == {LARGE: "done"}
+    assert "Check now" in site.page("other.example")
+
+
+def test_read_all_of_a_list_keeps_to_the_daily_allowance_without_a_provider(start):
     site = start("emulator", ASKS_AT_3 | {"pages_per_day": 5})
     site.look_up(LARGE)
+    site.postgres.run("UPDATE fetches SET reason = 'import'")
     site.press(LARGE)
     site.worker.work()
 
     refused = site.ada.post(f"/domains/{LARGE}/refresh", read_all="yes")
     site.worker.work()
 
-    assert "5 pages of the archive in the last 24 hours" in refused.text
+    assert "5 pages of the archive in 24 hours" in refused.text
     assert site.postgres.run("SELECT pages, needs_consent FROM fetches") == [(5, True)]
 
 
@@ -250,6 +263,7 @@ def test_programs_get_the_ceiling_of_the_agreed_size_and_no_more(start, product,
     site = start("searchapi", ASKS_AT_3)
     commands = commands_for(site, product)
     site.emulator.aliases[SHOP] = LARGE
+    unchecked = commands.run("import", str(listed), "--dry-run")
     read_whole(site, SHOP)
     site.passes(31 * DAY, step=31 * DAY)
 
@@ -257,6 +271,7 @@ def test_programs_get_the_ceiling_of_the_agreed_size_and_no_more(start, product,
     told = commands.run("fetch", SHOP)
     site.worker.work()
 
+    assert "These checks cost at least 1 search, at most 3." in unchecked.output
     assert "These checks cost about 8 searches, at most 11." in planned.output
     assert "This check costs about 8 searches, at most 11." in told.output
     assert site.states() == {SHOP: "done"}
