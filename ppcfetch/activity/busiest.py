@@ -15,9 +15,14 @@ ORDER BY checked_on < :recent, running_ads DESC, domain LIMIT :most
 """)
 
 
+def first_recent_day(today: date) -> date:
+    """Return the oldest day whose counts rank as recent. Older counts rank behind all of those."""
+    return today - timedelta(SETTLED)
+
+
 def read_busiest(
     connection: Connection, domains: Sequence[str], today: date, most: int
 ) -> Sequence[DomainName]:
     """Return the counted domains with the most running ads. Outdated counts come last."""
-    values = {"domains": " ".join(domains), "recent": today - timedelta(SETTLED), "most": most}
+    values = {"domains": " ".join(domains), "recent": first_recent_day(today), "most": most}
     return list(map(DomainName, connection.scalars(_BUSIEST, values))) if domains else []

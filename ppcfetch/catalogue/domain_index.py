@@ -7,14 +7,16 @@ for the many domains of an import that are still unchecked or have no ads.
 
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
-from datetime import datetime
+from datetime import date, datetime
 from typing import Any
 
 import msgspec
 from sqlalchemy import Connection, Row, text
 
+from ppcfetch.activity.busiest import first_recent_day
 from ppcfetch.activity.running import RunningAds
 from ppcfetch.catalogue.titles import read_advertiser_names
+from ppcfetch.days import start_of_sql
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import is_domain_sql
 from ppcfetch.infrastructure.database.reading import planned_once
@@ -28,6 +30,15 @@ SELECT domain FROM domain_activity counted
 WHERE (-running_ads, domain) > (-CAST(:running AS bigint), :after)
     AND -running_ads <= -CAST(:least AS bigint) AND {_IS_LISTED}
     AND (SELECT ads > 0 FROM domains WHERE domains.domain = counted.domain)
+ORDER BY -running_ads, domain LIMIT :count
+""")  # noqa: S608 -- our own text
+
+# `checked_on` has no index. With `checked_at`, the planner can start from the recent checks if those
+# are few, instead of reading every outdated count.
+_RECENT_BY_RUNNING_ADS = text(f"""
+SELECT domain FROM domain_activity JOIN domains USING (domain)
+WHERE checked_on >= :first_day AND checked_at >= {start_of_sql("CAST(:first_day AS date)")}
+    AND -running_ads < 0 AND ads > 0 AND {_IS_LISTED}
 ORDER BY -running_ads, domain LIMIT :count
 """)  # noqa: S608 -- our own text
 
@@ -73,7 +84,7 @@ _AWAITS_COUNT = text("""
 SELECT EXISTS (
     SELECT FROM fetches WHERE state = 'active' AND domain = ANY(CAST(:domains AS text[]))
     UNION ALL
-    SELECT FROM event_queue WHERE domain = ANY(CAST(:domains AS text[]))
+    SELECT FROM event_queue WHERE task = 'activity' AND domain = ANY(CAST(:domains AS text[]))
 )
 """)
 
@@ -103,6 +114,16 @@ def read_by_running_ads(
     running, domain = after or (_MOST_ADS, "")
     values = {"running": running, "after": domain, "least": least, "count": count}
     return connection.scalars(_BY_RUNNING_ADS, values).all()
+
+
+def read_busiest_listed(connection: Connection, count: int, today: date) -> Sequence[str]:
+    """Return the domains with the most running ads. Outdated counts only fill empty places."""
+    values = {"first_day": first_recent_day(today), "count": count}
+    recent = connection.scalars(_RECENT_BY_RUNNING_ADS, values).all()
+    if len(recent) == count:
+        return recent
+    of_any_age = read_by_running_ads(connection, count, least=1)
+    return list(dict.fromkeys([*recent, *of_any_age]))[:count]
 
 
 def read_by_name(connection: Connection, count: int, after: str = "") -> dict[str, datetime | None]:
@@ -144,6 +165,11 @@ def without_unlisted(connection: Connection, domains: Collection[str]) -> Sequen
     """Return those of some domains that no operator has unlisted."""
     unlisted = set(connection.scalars(_UNLISTED, {"domains": list(domains)}))
     return [DomainName(domain) for domain in domains if domain not in unlisted]
+
+
+def is_any_unlisted(connection: Connection, domains: Collection[str]) -> bool:
+    """Return whether an operator has unlisted at least one of some domains."""
+    return connection.scalar(_UNLISTED, {"domains": list(domains)}) is not None
 
 
 def awaits_count(connection: Connection, domains: Collection[str]) -> bool:

@@ -5,9 +5,10 @@ from functools import partial
 from flask import current_app, render_template
 
 from ppcfetch.accounts.users import EmailAddress
+from ppcfetch.catalogue.backlog import read_backlog
 from ppcfetch.catalogue.domain_index import (
     awaits_count,
-    read_by_running_ads,
+    read_busiest_listed,
     read_recently_checked,
     without_unlisted,
 )
@@ -36,15 +37,25 @@ def home() -> str:
     if not may_browse():
         return render(demo_email=None)
     now = catalogue.read(read_now)
-    busiest = catalogue.read(read_by_running_ads, _BUSIEST, least=1)
+    today = archive_day(now)
+    busiest = catalogue.read(read_busiest_listed, _BUSIEST, today)
     return render(
-        busiest=read_busiest_rows(busiest, None, archive_day(now)),
+        busiest=read_busiest_rows(busiest, None, today),
         recent=catalogue.read(read_recently_checked, _RECENT),
         now=now,
         counts=catalogue.counts(),
         demo_email=DEMO_EMAIL if site().invented and _has_demo_list() else None,
-        is_filling=site().invented and catalogue.read(awaits_count, {*DEMO_RIVALS, *examples}),
+        is_filling=site().invented and _is_demo_filling(),
     )
+
+
+def _is_demo_filling() -> bool:
+    """Return whether the demo's rows still wait for their counts or the previews of their ads.
+
+    Words in pictures are not awaited, because OCR may take long or be off.
+    """
+    read, domains = services().catalogue.read, {*DEMO_RIVALS, *site().examples}
+    return read(awaits_count, domains) or read(read_backlog, domains).previews > 0
 
 
 def _has_demo_list() -> bool:
