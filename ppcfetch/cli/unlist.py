@@ -5,21 +5,32 @@ import click
 from ppcfetch.cli.terminal import by_this_user, json_option, print_json, reason_option
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.audit import Action
-from ppcfetch.operations.unlisting import set_unlisted
+from ppcfetch.operations.unlisting import read_unlisted, set_unlisted
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.commands import open_commands
 
 
 @click.command("unlist")
-@click.argument("domain")
+@click.argument("domain", required=False)
 @click.option("--undo", is_flag=True, help="List the domain again.")
+@click.option("--show", is_flag=True, help="Print all unlisted domains instead.")
 @reason_option
 @json_option
-def _unlist(domain: str, reason: str | None, *, undo: bool, as_json: bool) -> None:
-    """Keep DOMAIN off the start page, the index and the sitemap, and mark its page noindex.
+def _unlist(
+    domain: str | None, reason: str | None, *, undo: bool, show: bool, as_json: bool
+) -> None:
+    """Keep DOMAIN off the start page, the index and the sitemap.
 
+    Its page, its feeds and the pages of its ads are marked noindex.
     Nothing else is hidden: its page, search, its advertisers' pages and the API still show it.
     """
+    if show:
+        if domain is not None or undo:
+            raise click.UsageError("--show takes neither a domain nor --undo")
+        _print_unlisted(as_json=as_json)
+        return
+    if domain is None:
+        raise click.UsageError("name a domain, or use --show to see the unlisted domains")
     name = DomainName.parse(domain)
     action = by_this_user(Action.RELIST if undo else Action.UNLIST, reason)
     with open_commands(load_settings()) as services:
@@ -31,9 +42,20 @@ def _unlist(domain: str, reason: str | None, *, undo: bool, as_json: bool) -> No
         click.echo(f"{name.unicode} {'is no longer' if has_changed else 'was not'} unlisted.")
     else:
         click.echo(
-            f"{name.unicode} is off the start page, the index and the sitemap, and its page is"
-            " marked noindex.\nNothing else is hidden: its page, search, its advertisers' pages"
-            " and the API still show it."
+            f"{name.unicode} is off the start page, the index and the sitemap. Its page, its feeds"
+            " and the pages of its ads are marked noindex.\nNothing else is hidden: its page,"
+            " search, its advertisers' pages and the API still show it."
         )
         if not is_stored:
             click.echo("Nobody has looked it up yet, so please check the spelling.")
+
+
+def _print_unlisted(*, as_json: bool) -> None:
+    with open_commands(load_settings()) as services:
+        domains = services.catalogue.read(read_unlisted)
+    if as_json:
+        print_json({"domains": [domain.name for domain in domains]})
+    elif domains:
+        click.echo("\n".join(domain.unicode for domain in domains))
+    else:
+        click.echo("No domain is unlisted.", err=True)

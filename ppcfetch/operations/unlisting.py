@@ -1,6 +1,8 @@
 """An operator keeps a domain off the start page, the index and the sitemap."""
 
-from sqlalchemy import Engine, text
+from collections.abc import Sequence
+
+from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.audit import OperatorAction, note
@@ -8,6 +10,7 @@ from ppcfetch.infrastructure.database.engine import translated
 
 _UNLIST = text("INSERT INTO unlisted_domains (domain) VALUES (:domain) ON CONFLICT DO NOTHING")
 _RELIST = text("DELETE FROM unlisted_domains WHERE domain = :domain")
+_ALL_UNLISTED = text("SELECT domain FROM unlisted_domains ORDER BY domain")
 
 
 def set_unlisted(
@@ -19,3 +22,8 @@ def set_unlisted(
         if result.rowcount:
             note(connection, action, f"domain {domain.name}")
     return bool(result.rowcount)
+
+
+def read_unlisted(connection: Connection) -> Sequence[DomainName]:
+    """Return all unlisted domains, by name."""
+    return [DomainName(domain) for domain in connection.scalars(_ALL_UNLISTED)]

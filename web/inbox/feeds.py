@@ -73,12 +73,15 @@ class Item:
 def domain_feed(domain: str, kind: str) -> Response:
     """Return what the last checks of a domain have found."""
     name = target_of(domain)
-    title = services().catalogue.progress(name).title  # raises if nobody has looked it up
+    progress = services().catalogue.progress(name)  # raises if nobody has looked it up
     read = services().catalogue.read
     events = read(read_events, [name], Span(known_after=read(read_now) - DOMAIN_DAYS))
     page = url_for("domains.show", domain=name.name, _external=True)
     heading = _("New ads by {}") if name.advertiser_id else _("New ads for {}")
-    return FORMATS[kind](_feed(heading.format(title), page, events, with_domain=False))
+    response = FORMATS[kind](_feed(heading.format(progress.title), page, events, with_domain=False))
+    if progress.is_unlisted:
+        response.headers["X-Robots-Tag"] = "noindex"
+    return response
 
 
 @blueprint.get("/watch/<uuid:feed>.<any(atom, json):kind>")

@@ -12,6 +12,7 @@ from ppcfetch.archive.content import Source
 from ppcfetch.archive.details import AdDetails, Exposure, Impressions, Platform, Targeting
 from ppcfetch.archive.sources.source import Feature
 from ppcfetch.catalogue.backlog import Backlog, read_backlog
+from ppcfetch.catalogue.domain_index import is_any_unlisted
 from ppcfetch.catalogue.pages.ad import AdPage
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import SameAds
@@ -74,6 +75,7 @@ def ad(advertiser_id: str, creative_id: str) -> str:
         and request.args.get("stage") == stage
     ):
         abort(make_response("", HTTPStatus.NO_CONTENT))  # the open page is still right
+    is_unlisted = read(is_any_unlisted, [sighting.domain.name for sighting in page.sightings])
     if not may_browse():
         page = replace(page, sightings=[] if stored.domain.advertiser_id else [stored])
     return render_template(
@@ -82,6 +84,7 @@ def ad(advertiser_id: str, creative_id: str) -> str:
         stored=stored,
         before=_before(page, request.args.get("before", "")),
         stage=stage,
+        is_unlisted=is_unlisted,
         resumes_at=backlog.resumes_at if stage == "resting" else None,
         is_unread=page.lacks_words or read(unread_among, domain, [(advertiser_id, creative_id)]),
         was_asked="HX-Request" in request.headers,

@@ -27,3 +27,18 @@ def test_unlisting_says_what_it_does_not_hide(commands):
     assert "Nothing else is hidden" in commands.run("unlist", "https://www.Oak.example/a").output
     assert "no longer unlisted" in commands.run("unlist", "oak.example", "--undo").output
     assert "was not unlisted" in commands.run("unlist", "oak.example", "--undo").output
+
+
+def test_the_unlisted_domains_are_shown_by_name(commands):
+    assert commands.run("unlist", "--show").output == "No domain is unlisted.\n"
+
+    for domain in ("oak.example", "elm.example"):
+        commands.run("unlist", domain)
+
+    assert commands.run("unlist", "--show").output == "elm.example\noak.example\n"
+    assert commands.json("unlist", "--show") == {"domains": ["elm.example", "oak.example"]}
+
+
+@pytest.mark.parametrize("arguments", [(), ("--show", "oak.example"), ("--show", "--undo")])
+def test_unlist_needs_either_a_domain_or_show(commands, arguments):
+    assert commands.run("unlist", *arguments).exit_code == 2
