@@ -1,4 +1,7 @@
-"""The pages that list domains, with 10,000 domains that have ads and with 100,000."""
+"""The pages that list domains, with 10,000 domains that have ads and with 100,000.
+
+The sitemap's first file lists more domains on the larger site, so its time is compared per domain.
+"""
 
 from contextlib import ExitStack
 from statistics import median
@@ -6,6 +9,7 @@ from time import perf_counter
 
 from tests.support.shops import store_shops
 from tests.support.site import open_test_site
+from web.pages.robots import DOMAINS
 
 SIZES = 10_000, 100_000
 WARM_UP, ROUNDS, LIMIT = 5, 21, 1.5
@@ -27,7 +31,7 @@ def pages_of(site, size):
         "index by running ads, last page": (f"/domains?after=0:{idle[-51]}", 50),
         "index by name, first page": ("/domains?by=name", 50),
         "index by name, last page": (f"/domains?by=name&after={names[-51]}", 50),
-        "sitemap, first file": ("/sitemap-first.xml", 10_000),
+        "sitemap, first file": ("/sitemap-first.xml", min(size, DOMAINS)),
         "sitemap, last file": (f"/sitemap-after-{names[-10_000]}.xml", 9_999),
     }
 
@@ -51,6 +55,8 @@ def test_ten_times_the_domains_cost_the_same(databases, redis_url):
                 spans[size].append((perf_counter() - begun) * 1000)
                 assert page.text.count("/domains/shop-") >= links
             few, many = (median(spans[size][WARM_UP:]) for size in SIZES)
-            print(f"\n{name}: {few:.0f} ms, and {many / few:.2f} times that with {SIZES[1]:,}")
-            ratios.append(many / few)
+            few_links, many_links = (pages[name][1] for _, pages in sites.values())
+            ratio = (many / many_links) / (few / few_links)
+            print(f"\n{name}: {few:.0f} and {many:.0f} ms, {ratio:.2f} times per listed domain")
+            ratios.append(ratio)
     assert max(ratios) <= LIMIT

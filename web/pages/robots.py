@@ -36,8 +36,12 @@ SITEMAP = """\
 {}</urlset>
 """
 _SITEMAP_INDEX = SITEMAP.replace("urlset", "sitemapindex")
-DOMAINS = 10_000
-"""The most domains in one file of the sitemap."""
+DOMAINS = 50_000
+"""The most domains in one file of the sitemap, which is all that the protocol allows.
+
+A file is named after the domain that precedes it, so new domains rename all files but the first.
+Any earlier name still answers.
+"""
 
 
 @blueprint.get("/robots.txt")

@@ -16,6 +16,12 @@ from tests.support.site import ADDRESS, ADVERTISER, DOMAIN, NAME, a_fetch, an_ad
 
 LISTS = ("/", "/domains", "/domains?by=name", "/sitemap.xml", "/sitemap-first.xml")
 ACTION = OperatorAction("root", Action.OTHER)
+# Only the rows that put a domain into the sitemap: whole domains take ten times as long to store.
+LIST_50_001_SHOPS = """
+SET LOCAL session_replication_role = replica;
+INSERT INTO domain_advertisers (domain, advertiser_id, ads)
+SELECT 'shop-' || n || '.example', 'AR1', 1 FROM generate_series(1, 50001) AS n
+"""
 
 
 def pages_from(browser, path):
@@ -69,27 +75,34 @@ def test_a_key_that_no_page_has_given_is_refused(site, after):
 
 
 @pytest.mark.proof
-def test_the_sitemap_is_split_beyond_ten_thousand_domains(site):
-    store_shops(site, 10_001)
+def test_the_sitemap_is_split_beyond_fifty_thousand_domains(site):
+    site.run(LIST_50_001_SHOPS)
     site.run("ANALYZE domains, domain_advertisers")
     browser = site.visitor()
 
     first, second = (addresses_in(browser, file) for file in addresses_in(browser, "/sitemap.xml"))
 
-    assert (len(first), len(second), len({*first, *second})) == (10_000, 1, 10_001)
+    assert (len(first), len(second), len({*first, *second})) == (50_000, 1, 50_001)
+    # Release 0.13.0 began a file after every 10,000 domains, and crawlers remember its addresses.
+    old_break = first[39_999].rpartition("/")[2]
+    assert addresses_in(browser, f"/sitemap-after-{old_break}.xml") == first[40_000:] + second
     set_unlisted(site.engine, DomainName("shop-1.example"), ACTION, unlisted=True)
-    assert len(addresses_in(browser, "/sitemap.xml")) == 10_000
+    assert len(addresses_in(browser, "/sitemap.xml")) == 50_000
 
 
 def test_an_unlisted_domain_keeps_its_page_and_can_be_listed_again(site):
     site.store(a_fetch(), ads=[an_ad(1)], count=1)
-    browser = site.visitor()
+    site.say(an_ad(1), headline="Tents for two")
+    browser, ad_page = site.visitor(), f"/ads/{ADVERTISER}/{an_ad(1).creative_id}"
 
     for unlisted in (False, True, False):
         set_unlisted(site.engine, DOMAIN, ACTION, unlisted=unlisted)
 
         assert {str(DOMAIN) in browser.get(path).text for path in LISTS} == {not unlisted}
         assert ("noindex" in browser.get(ADDRESS).text) is unlisted
+        assert ("noindex" in browser.get(ad_page).text) is unlisted
+        for feed in (f"{ADDRESS}/new.atom", f"{ADDRESS}/new.json"):
+            assert (browser.get(feed).headers.get("X-Robots-Tag") == "noindex") is unlisted
         assert NAME in browser.get(ADDRESS).text
         assert ADDRESS in browser.get("/domains?q=blue").text
 
