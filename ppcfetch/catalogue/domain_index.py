@@ -33,8 +33,8 @@ WHERE (-running_ads, domain) > (-CAST(:running AS bigint), :after)
 ORDER BY -running_ads, domain LIMIT :count
 """)  # noqa: S608 -- our own text
 
-# `checked_on` has no index. With `checked_at`, the planner can start from the recent checks if those
-# are few, instead of reading every outdated count.
+# `checked_on` has no index. With `checked_at`, the planner can start from the recent checks if
+# those are few, instead of reading every outdated count.
 _RECENT_BY_RUNNING_ADS = text(f"""
 SELECT domain FROM domain_activity JOIN domains USING (domain)
 WHERE checked_on >= :first_day AND checked_at >= {start_of_sql("CAST(:first_day AS date)")}
