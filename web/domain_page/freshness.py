@@ -33,17 +33,13 @@ def bar_for(
     rest: Rest | None = None,
     refusal: str = "",
     outcome: Markup = NOTHING,
-    are_cards_filled: bool = False,
 ) -> Bar:
     """Return the bar for a visitor or a user, who may have requested the active fetch.
 
     `window` is the age at which a domain becomes stale. With a provider, `rest` is that of the
     active or stopped fetch. `refusal` says why the user may not promote a waiting fetch now.
-    `outcome` is what the latest check found. `are_cards_filled` says that no ad on the page waits
-    for its words or picture; a visitor is then not told about the reading of other ads.
+    `outcome` is what the latest check found.
     """
-    if user is None and are_cards_filled:
-        page = replace(page, backlog=Backlog(), previews=PreviewProgress())
     latest = page.latest
     if latest and page.waiting.needs_consent(page.now):
         bar = _with_read_all(_with_previews(asking_bar(page, latest, user, rest), page), user, rest)
@@ -64,6 +60,14 @@ def bar_for(
     if user and user.operator and (advice := advise_on_check(page)):
         bar = replace(bar, detail=joined(bar.detail, advice))
     return replace(bar, fetch_id=latest.id if latest else None)
+
+
+def without_reading(page: DomainPage) -> DomainPage:
+    """Return a page whose bar says nothing about ads that are still to be read.
+
+    That is of no use to a visitor whose cards all have their words and pictures.
+    """
+    return replace(page, backlog=Backlog(), previews=PreviewProgress())
 
 
 def with_price(bar: Bar, price: Price, allowance: int | None = None) -> Bar:

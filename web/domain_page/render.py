@@ -42,7 +42,7 @@ from web.domain_page.facets import (
     is_unknown,
     period_filter,
 )
-from web.domain_page.freshness import bar_for, with_price
+from web.domain_page.freshness import bar_for, with_price, without_reading
 from web.domain_page.latest import latest_of
 from web.domain_page.limits import within_limits
 from web.domain_page.outcome import link_to_outcome
@@ -141,14 +141,13 @@ def _bar(page: DomainPage, *, are_cards_filled: bool = True) -> Bar:
     limits = {"at_once": site().fetches_at_once, "per_day": per_day}
     limit = read(promotion_refusal, running.id, person, **limits) if user and running else None
     bar = bar_for(
-        page,
+        without_reading(page) if user is None and are_cards_filled else page,
         site().stale_window,
         user,
         requested=requested,
         rest=rest,
         refusal=str(limit or ""),
         outcome=link_to_outcome(page),
-        are_cards_filled=are_cards_filled,
     )
     if bar.state is State.NONE and site().only_country:
         bar = replace(bar, headline=no_ads_note(site().only_country))
