@@ -72,6 +72,7 @@
     if (note) tasks[0]?.fragment.querySelector("#main")?.prepend(note.cloneNode(true));
     doc.classList.add("filled");
     doc.style.setProperty("--bar", `${document.querySelector(".fresh")?.offsetHeight ?? 0}px`);
+    doc.style.setProperty("--summary", `${document.getElementById("summary")?.offsetHeight ?? 0}px`);
     ctx.landmarks = scrollY > 0 ? landmarks() : [];
   });
   document.addEventListener("htmx:after:swap", ({ detail: { ctx } }) => {
