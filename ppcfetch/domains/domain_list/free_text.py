@@ -41,7 +41,7 @@ _PROSE = re.compile(r"[^\W\d_]+\.[A-Z][a-z]+|[\w-]+\.(?:zip|mov)")
 """In a sentence, this is more often a missing space or a file than a domain."""
 _SHORT_LINK = re.compile(r"(?:https?://)?[\w.-]+/(?=\w*?[a-z0-9][A-Z])(?=\w*[a-z])\w{4,14}")
 """A path that is a random code, at a shortener that we do not know."""
-_COMMENT = re.compile(r"(?:\A|(?<=\s))#(?!\d+[.:)]?(?:\s|\Z)|N/A|[A-Z]+[!?])")
+_COMMENT = re.compile(r"(?:\A|(?<=\s))#(?!\d+[.:)]?(?:\s|\Z)|N/A|DIV/0!|[A-Z]+[!?])")
 """Neither a rank such as #1 nor a spreadsheet's #N/A begins a comment."""
 
 

@@ -308,6 +308,13 @@ def test_a_library_that_has_changed_is_logged_and_not_blamed_on_the_file(tmp_pat
     assert "no attribute 'SheetTypeEnum'" in logs[0]["error"]
 
 
+@pytest.mark.parametrize("error", ["#DIV/0!", "#N/A", "#REF!", "#NAME?"])
+def test_a_spreadsheet_error_in_the_first_column_is_no_comment(error):
+    table = f"rank,domain\n{error},fir.example\n2,oak.test\n# 3,elm.example\n"
+
+    assert Read(table).domains == BOTH
+
+
 def zipped(name: str, size: int = 0) -> bytes:
     file = BytesIO()
     with ZipFile(file, "w") as packed:
