@@ -221,7 +221,7 @@ def test_a_bulk_action_changes_only_the_jobs_that_it_counted(site, operator):
     assert "give a reason" in submit(operator, "/ops/dead/discard", jobs=counted(discard))
     left = submit(operator, "/ops/dead/discard", jobs=counted(discard), reason="gone")
 
-    assert re.search("2 jobs were discarded.* 1 job walk status 500", left)
+    assert re.search("2 jobs were discarded.* 1 job check status 500", left)
     assert {row.id for row in site.run("SELECT id FROM jobs WHERE state = 'queued'")} == set(jobs)
     assert audited(site) == ["retry"] * 3 + ["discard"] * 2
 
