@@ -2,13 +2,26 @@
 
 from dataclasses import replace
 
+from flask import url_for
+from markupsafe import Markup
+
 from ppcfetch.catalogue.views import DomainPage
-from ppcfetch.errors import WaitReason
+from ppcfetch.errors import NotAllowedNow, WaitReason
 from ppcfetch.fetching.refresh.fetch import FetchState
 from ppcfetch.fetching.refresh.postgres.budget import describe_next_check, limit_reached
+from ppcfetch.fetching.refresh.request import TooManyActive
+from ppcfetch.words import _
 from web.domain_page.bar import Action, Bar, State, joined
 from web.domain_page.freshness import with_refusal
 from web.http.visitor import current_user, services, site
+
+
+def describe_refusal(refusal: NotAllowedNow | None) -> str:
+    """Return a limit in words, with a link to the user's checks if stopping one would help."""
+    if not isinstance(refusal, TooManyActive):
+        return str(refusal or "")
+    address = url_for("accounts.show", _anchor="checks")
+    return joined(str(refusal), Markup('<a href="{}">{}</a>').format(address, _("See them")))
 
 
 def within_limits(bar: Bar, page: DomainPage) -> Bar:
@@ -26,7 +39,7 @@ def within_limits(bar: Bar, page: DomainPage) -> Bar:
         is_billed_rest = bar.state is State.ASKING and site().source.is_billed
         max_pages = None if is_billed_rest else per_day
         refusal = read(limit_reached, user.id, site().fetches_at_once, max_pages)
-        return with_refusal(bar, str(refusal or ""))
+        return with_refusal(bar, describe_refusal(refusal))
     cannot_read_all = bar.state is State.ASKING and bar.action is Action.NOTHING
     own_check_waits = (
         bar.action is Action.STOP and page.waiting.reason is WaitReason.DAILY_ALLOWANCE

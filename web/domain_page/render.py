@@ -44,7 +44,7 @@ from web.domain_page.facets import (
 )
 from web.domain_page.freshness import bar_for, with_price, without_reading
 from web.domain_page.latest import latest_of
-from web.domain_page.limits import within_limits
+from web.domain_page.limits import describe_refusal, within_limits
 from web.domain_page.outcome import link_to_outcome
 from web.domain_page.paid_domains import paid_domains
 from web.domain_page.payers import (
@@ -146,7 +146,7 @@ def _bar(page: DomainPage, *, are_cards_filled: bool = True) -> Bar:
         user,
         requested=requested,
         rest=rest,
-        refusal=str(limit or ""),
+        refusal=describe_refusal(limit),
         outcome=link_to_outcome(page),
     )
     if bar.state is State.NONE and site().only_country:

@@ -240,3 +240,27 @@ def test_reading_all_of_the_check_of_others_keeps_to_a_person_s_limits(site):
     post(limited, BOB, read_all="yes")
     assert request_by_api(limited, BOB, SHOPS[1]) == 409
     assert site.services.catalogue.read(pages_read, BOB.id) == 20
+
+
+def test_taking_over_a_check_that_waits_for_another_payer_needs_a_free_place(billed):
+    limited = billed.variant(fetches_at_once=1)
+    want(billed, "list", ADA)
+    visit(limited, BOB)
+    billed.run("UPDATE jobs SET wait_reason = 'daily_allowance', due_at = now() + '1 hour'")
+    post(limited, BOB, SHOPS[0])
+
+    assert request_by_api(limited, BOB) == 409
+
+    post(limited, BOB, SHOPS[0], form="stop")
+    assert request_by_api(limited, BOB) == 202
+    assert who_pays(billed) == "bob"
+
+
+def test_a_page_without_a_free_place_links_to_the_checks_that_can_be_stopped(site):
+    limited = site.variant(fetches_at_once=1)
+    post(limited, BOB, SHOPS[0])
+
+    page = limited.signed_in(BOB).get(f"/domains/{DOMAIN}").text
+
+    assert "You have 1 check running" in page
+    assert '<a href="/account#checks">See them</a>' in page

@@ -59,10 +59,18 @@ WHERE user_id = :user AND sent_at BETWEEN now() - interval '1 day' AND now()
     AND EXISTS (SELECT FROM quota)
 """)
 
+_WAITS_FOR_OTHER_PAYER = """(
+    wait_reason = ANY(CAST(:limits AS text[])) AND coalesce(payer, CAST(asked_by AS text)) <> :payer
+)"""
+
+_CHECK_WAITS_FOR_OTHER_PAYER = text(f"""
+SELECT {_WAITS_FOR_OTHER_PAYER} FROM fetches JOIN jobs ON jobs.id = job_id WHERE fetches.id = :fetch
+""")  # noqa: S608 -- our own text
+
 # A check that the person has withdrawn from no longer counts here, but its pages count for the day.
 # A promoted check goes on for its list or import, so it counts while it keeps its better place.
 # A check that waits for another payer's limit does not count: the person cannot end that wait.
-_ACTIVE_CHECKS = text("""
+_ACTIVE_CHECKS = text(f"""
 WITH requested AS (
     SELECT fetch_id FROM followers WHERE user_id = :user
 ), candidates AS (
@@ -74,11 +82,8 @@ SELECT count(*) FROM candidates JOIN fetches USING (id) JOIN jobs ON jobs.id = j
 WHERE fetches.state = 'active'
     AND (asked_by = :user AND reason = 'person' OR promoted_by = :user OR payer = :payer)
     AND (fetches.id IN (SELECT fetch_id FROM requested) OR pool = 'interactive')
-    AND (
-        wait_reason = ANY(CAST(:limits AS text[]))
-        AND coalesce(payer, CAST(asked_by AS text)) <> :payer
-    ) IS NOT true
-""")
+    AND {_WAITS_FOR_OTHER_PAYER} IS NOT true
+""")  # noqa: S608 -- our own text
 
 
 class BudgetUsed(NotAllowedNow):
@@ -165,6 +170,12 @@ def _used_up_until(charges: Iterable[tuple[datetime, int]], per_day: int) -> dat
         if total >= per_day:
             return charged_at.astimezone(UTC) + timedelta(days=1)
     return None
+
+
+def waits_for_other_payer(connection: Connection, fetch_id: int, user_id: int) -> bool:
+    """Return whether a check waits for a limit of a payer other than this person."""
+    values = {"fetch": fetch_id, "payer": str(user_id), "limits": LIMIT_CODES}
+    return bool(connection.scalar(_CHECK_WAITS_FOR_OTHER_PAYER, values))
 
 
 def limit_reached(

@@ -9,7 +9,7 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.fetching.refresh.fetch import Fetch, FetchReason
-from ppcfetch.fetching.refresh.postgres.budget import limit_reached
+from ppcfetch.fetching.refresh.postgres.budget import limit_reached, waits_for_other_payer
 from ppcfetch.fetching.refresh.postgres.requesters import add_requester, is_requester
 from ppcfetch.fetching.refresh.postgres.spending import LIMIT_CODES
 from ppcfetch.fetching.refresh.request import Request
@@ -82,11 +82,15 @@ def promotion_refusal(
     """Return the limit that keeps a person from promoting a check, if any.
 
     No limit applies to a check that needs no promotion, or that the person has already requested.
+    The exception is a check that waits for another payer: taking it over needs a free place among
+    the person's checks at once.
     """
     needs_promotion = _read_promotable(connection, fetch_id) is not _Promotable.NO
-    if not needs_promotion or is_requester(connection, fetch_id, user_id):
-        return None
-    return limit_reached(connection, user_id, at_once, per_day)
+    if needs_promotion and not is_requester(connection, fetch_id, user_id):
+        return limit_reached(connection, user_id, at_once, per_day)
+    if user_id is not None and waits_for_other_payer(connection, fetch_id, user_id):
+        return limit_reached(connection, user_id, at_once, None)
+    return None
 
 
 def require_room_to_promote(connection: Connection, request: Request, fetch: Fetch) -> None:
