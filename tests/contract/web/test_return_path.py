@@ -96,6 +96,7 @@ def test_a_refused_form_leads_back_to_its_page_which_says_why_once(
     assert (answer.status_code, answer.location) == (303 if leads_to else 409, leads_to)
     if leads_to:
         pages = [browser.get(leads_to).text for _ in range(2)]
-        assert [WHY in page for page in pages] == [True, False]
+        note = f'role="status">You have 0 checks {WHY}'
+        assert [note in page for page in pages] == [True, False]
     else:
         assert WHY in answer.text
