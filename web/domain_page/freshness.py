@@ -135,7 +135,7 @@ def _with_button(bar: Bar, page: DomainPage, window: timedelta, user: User | Non
         if page.backlog:
             return bar  # it gives one time, that of the ads
         due = checked + window
-        upcoming = Markup(_("You can request a check in {}."))  # noqa: S704 - our catalogue
+        upcoming = Markup(_("It can be checked again in {}."))  # noqa: S704 - our catalogue
         left = upcoming.format(time_tag(due, duration(due - page.now)))
         return replace(bar, detail=joined(bar.detail, left))
     if user is None:

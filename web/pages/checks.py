@@ -97,7 +97,7 @@ def _outcome(fetch: Fetch, outcome: CheckOutcome) -> str:
     if outcome.before is None:
         ads = count_ads(fetch.found)
         return _("This was the first complete check. It found {}.").format(ads)
-    since = _("the previous check, on {}").format(shown_day(outcome.before))
+    since = _("the previous check, on {} (Pacific time)").format(shown_day(outcome.before))
     if found := describe_new_ads(fetch, outcome, since):
         return f"{found[0].upper()}{found[1:]}."
     return _("Only a part of the ads could be compared with {}.").format(since)

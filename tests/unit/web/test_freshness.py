@@ -51,7 +51,7 @@ def bar(
         (
             [done(2 * HOUR)],
             {"total": TotalRange(200, 300)},
-            "Checked 2 hours ago. You can request a check in 22 hours.",
+            "Checked 2 hours ago. It can be checked again in 22 hours.",
         ),
         (
             [done(12 * DAY)],
@@ -66,7 +66,7 @@ def bar(
                 "The archive lists no ads for this domain. Checked 60 minutes ago."
                 " Political ads are not included."
                 " The public archive hides some ads, such as age-restricted ones."
-                " You can request a check in 23 hours."
+                " It can be checked again in 23 hours."
             ),
         ),
         (
@@ -75,7 +75,7 @@ def bar(
             (
                 "Checked 60 minutes ago. Almost none of the known ads were returned. This is more"
                 " likely an archive fault than a real change, so we kept what we had. The next"
-                " check reads everything again. You can request a check in 23 hours."
+                " check reads everything again. It can be checked again in 23 hours."
             ),
         ),
     ],
