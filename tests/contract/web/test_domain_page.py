@@ -344,7 +344,10 @@ def test_a_check_has_a_page_with_its_new_and_changed_ads(site: Site) -> None:
     assert "This was the first complete check. It found 231 ads." in begun
     assert 'class="ad"' not in begun
     for part in (
-        f"1 new ad since the previous check, on {day(archive_today() - timedelta(days=3))}.",
+        (
+            "1 new ad since the previous check,"
+            f" on {day(archive_today() - timedelta(days=3))} (Pacific time)."
+        ),
         "Requested by a person",
         "231 ads on 3 pages of the archive, in 46 seconds",
         "were incomplete or malformed",
