@@ -40,6 +40,9 @@ def within_limits(bar: Bar, page: DomainPage) -> Bar:
         max_pages = None if is_billed_rest else per_day
         refusal = read(limit_reached, user.id, site().fetches_at_once, max_pages)
         return with_refusal(bar, describe_refusal(refusal))
+    if bar.action is Action.CHECK and not site().source.is_billed:
+        # Joining would not keep the check running for a person who has no pages left.
+        return with_refusal(bar, describe_refusal(read(limit_reached, user.id, None, per_day)))
     cannot_read_all = bar.state is State.ASKING and bar.action is Action.NOTHING
     own_check_waits = (
         bar.action is Action.STOP and page.waiting.reason is WaitReason.DAILY_ALLOWANCE

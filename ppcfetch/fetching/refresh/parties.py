@@ -19,7 +19,7 @@ def party_of(requester: str) -> str:
     return requester if requester.startswith(("lists:", "schedule:")) else IMPORT
 
 
-def _account_of(party: str) -> str:
+def account_of(party: str) -> str:
     """Return who pays for a party, as `jobs.payer` has it: a user's ID, or "command"."""
     return party.partition(":")[2] or COMMAND
 
@@ -50,6 +50,10 @@ class Parties:
     payer: str
     agreed: tuple[str, ...]
     """The accounts that have chosen *Read all*, or have accepted the check's price."""
+    charged: str
+    """The account whose daily allowance the next pages count against."""
+    pages_per_day: int | None
+    """The daily allowance of those who have joined. None without a limit, and at a provider."""
 
     def __contains__(self, party: str) -> bool:
         """Return whether a party wants the check."""
@@ -57,7 +61,7 @@ class Parties:
 
     def without(self, leaving: Collection[str]) -> "Parties":
         """Return those who remain when some parties withdraw."""
-        accounts = {_account_of(person) for person in self.people if person in leaving}
+        accounts = {account_of(person) for person in self.people if person in leaving}
         return replace(
             self,
             people=tuple(party for party in self.people if party not in leaving),
@@ -75,18 +79,25 @@ class Parties:
         has_free_visit = others.visitor is not None and self.payer == COMMAND
         return bool(others.people or others.background) or has_free_visit
 
+    def successors(self) -> list[str]:
+        """Return who could be charged next, the payer first; nobody while `charged` wants it."""
+        parties = [party for party in (*self.people, *self.background) if party != UNKNOWN]
+        if self.charged in map(account_of, parties):
+            return []
+        return sorted(parties, key=lambda party: account_of(party) != self.payer)
+
     def next_payer(self, leaving: Collection[str]) -> NewPayer | None:
         """Return who pays once `leaving` have withdrawn; None if the payer stays the same."""
         # A colleague may pay for the checks of a team's list, so the list's owner is not enough.
-        may_lose_payer = self.payer in map(_account_of, leaving) or self.queued_by in leaving
+        may_lose_payer = self.payer in map(account_of, leaving) or self.queued_by in leaving
         others = self.without(leaving)
         if self.payer == COMMAND or not may_lose_payer or self.payer in others.agreed:
             return None
         if others.agreed:
             return NewPayer(others.agreed[-1], keeps_ceiling=True)
         candidates = [party for party in (*others.people, *others.background) if party != UNKNOWN]
-        if not candidates or self.payer in map(_account_of, candidates):
+        if not candidates or self.payer in map(account_of, candidates):
             return None
         if self.queued_by in candidates and self.queued_by.startswith("schedule:"):
             return NewPayer(None, keeps_ceiling=True)
-        return NewPayer(_account_of(candidates[0]), keeps_ceiling=False)
+        return NewPayer(account_of(candidates[0]), keeps_ceiling=False)

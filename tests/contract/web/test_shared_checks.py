@@ -121,10 +121,70 @@ def test_a_check_goes_on_for_whoever_remains(billed, *, queued, joined, together
 
     withdraw()
     assert who_pays(billed) == outcome
+    if leaver == "first":
+        assert charges_after(billed, 30)[0] == charges_after(billed, 40)[0]
 
     if withdraw_last and outcome != "asks":
         withdraw_last()
         assert who_pays(billed) == "ended"
+
+
+def charges_after(site, pages):
+    """Let the check reach a page; return what Ada and Bob have used of 200 pages a day."""
+    site.run("UPDATE fetches SET pages = :pages WHERE state = 'active'", pages=pages)
+    return [site.services.catalogue.read(pages_read, user.id, 200) for user in (ADA, BOB)]
+
+
+@pytest.mark.parametrize(
+    ("queued", "joined", "stopped_at", "at_page_40", "at_page_300"),
+    [
+        ("person", "button", 5, [5, 35], [5, 50]),
+        ("person", "list", 5, [5, 35], [5, 50]),
+        ("person", "import", 5, [5, 0], [5, 0]),
+        ("list", "button", 5, [5, 35], [5, 50]),
+        ("list", "list", 0, [0, 40], [0, 300]),
+        ("watch", "api", 5, [5, 35], [5, 50]),
+    ],
+)
+def test_pages_after_a_withdrawal_count_for_whoever_remains(
+    site, *, queued, joined, stopped_at, at_page_40, at_page_300
+):
+    withdraw = want(site, queued, ADA)
+    charges_after(site, stopped_at)
+    want(site, joined, BOB)
+
+    withdraw()
+
+    assert charges_after(site, 40) == at_page_40
+    assert charges_after(site, 300) == at_page_300
+
+
+def test_a_handover_outlasts_a_stop_at_the_ceiling(site):
+    withdraw = want(site, "list", ADA)
+    charges_after(site, 5)
+    want(site, "button", BOB)
+    withdraw()
+
+    want(site, "read_all", BOB)
+
+    assert charges_after(site, 40) == [5, 35]
+
+
+@pytest.mark.parametrize("queued", ["person", "list"])
+@pytest.mark.parametrize(("used", "outcome"), [(199, "bob"), (200, "ended")])
+def test_a_check_goes_on_only_for_a_person_with_pages_left(site, queued, used, outcome):
+    limited = site.variant(pages_per_day=200)
+    queue(site, SHOPS[:1], owner=BOB.id)
+    site.run("UPDATE fetches SET pages = :used, state = 'done', finished_at = now()", used=used)
+    withdraw = want(limited, queued, ADA)
+    charges_after(site, 5)
+    page = limited.signed_in(BOB).get(f"/domains/{DOMAIN}").text
+    want(limited, "api", BOB)
+
+    withdraw()
+
+    assert who_pays(site) == outcome
+    assert ("Keep it running" in page) == (outcome == "bob")
 
 
 def test_a_new_payer_inherits_neither_an_agreed_price_nor_a_wait_for_an_allowance(billed):

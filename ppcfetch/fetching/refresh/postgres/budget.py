@@ -23,11 +23,16 @@ _LOOK_UP_LIMIT = """(
 
 # One row for each charge: the person's checks (active ones however old), name searches, look-ups of
 # countries and platforms, and checks of others that the person has promoted. A promoted check
-# counts with at most 20 pages, because the person cannot stop the rest.
+# counts with at most 20 pages, because the person cannot stop the rest. A check that has been
+# handed over is split between two people; see `handover.py`. OFFSET 0 keeps jobs on their index.
 _CHARGES = f"""
-SELECT asked_at AS charged_at, state = 'active' AS is_active,
-    least(own.pages, CASE WHEN reason = 'person' THEN {_LOOK_UP_LIMIT} END) AS pages
+SELECT asked_at AS charged_at, state = 'active' AND handover.pages IS NULL AS is_active,
+    least(own.pages, handover.pages, CASE WHEN reason = 'person' THEN {_LOOK_UP_LIMIT} END) AS pages
 FROM fetches AS own
+LEFT JOIN LATERAL (
+    SELECT CAST(task -> 'handover' ->> 'pages' AS bigint) AS pages
+    FROM jobs WHERE jobs.id = own.job_id OFFSET 0
+) handover ON true
 WHERE asked_by = {{person}} AND (state = 'active' OR asked_at > now() - interval '1 day')
 UNION ALL
 SELECT searched.asked_at, false, 1 FROM suggestion_requests AS searched
@@ -38,8 +43,17 @@ WHERE looked.kind = 'countries'
     AND looked.task ->> 'person' = CAST(CAST({{person}} AS bigint) AS text)
     AND looked.created_at > now() - interval '1 day'
 UNION ALL
-SELECT promoted.promoted_at, false, least(greatest(promoted.pages, 1), 20, {_LOOK_UP_LIMIT})
+SELECT promoted.promoted_at, false, least(
+    greatest(coalesce(promoted.pages - handover.pages, least(promoted.pages, 20)), 1),
+    {_LOOK_UP_LIMIT}
+)
 FROM fetches AS promoted
+LEFT JOIN LATERAL (
+    SELECT CAST(task -> 'handover' ->> 'pages' AS bigint) AS pages FROM jobs
+    WHERE jobs.id = promoted.job_id
+        AND task -> 'handover' ->> 'to' = CAST(promoted.promoted_by AS text)
+    OFFSET 0
+) handover ON true
 WHERE promoted.promoted_by = {{person}} AND promoted.promoted_at > now() - interval '1 day'
     AND promoted.asked_by IS DISTINCT FROM promoted.promoted_by
 """  # noqa: S608 -- our own text

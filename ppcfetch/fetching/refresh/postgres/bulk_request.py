@@ -70,18 +70,24 @@ _ASKING = text(
 )
 
 # A check that two people want waits in the shorter of their lines, so neither can hold it back.
+# Finding the front of a line may read all of that line, so it is done once and not for each job.
 _TAKE_OVER = text("""
-WITH own AS (
+WITH own AS MATERIALIZED (
     SELECT next_turn('bulk', :requester, 0) AS turn, count(*) AS jobs FROM jobs
     WHERE pool = 'bulk' AND requester = :requester AND state IN ('queued', 'running')
-), theirs AS (
-    SELECT jobs.id, row_number() OVER (ORDER BY jobs.id) - 1 AS place, turn - (
-        SELECT min(turn) FROM jobs others
-        WHERE pool = 'bulk' AND requester = jobs.requester AND state IN ('queued', 'running')
-    ) AS ahead
-    FROM fetches JOIN jobs ON jobs.id = job_id
+), waiting AS MATERIALIZED (
+    SELECT jobs.id, requester, turn FROM fetches JOIN jobs ON jobs.id = job_id
     WHERE fetches.id = ANY(CAST(:ids AS bigint[])) AND pool = 'bulk' AND jobs.state = 'queued'
         AND requester <> :requester
+), fronts AS MATERIALIZED (
+    SELECT requester, (
+        SELECT min(turn) FROM jobs
+        WHERE pool = 'bulk' AND requester = waiting.requester AND state IN ('queued', 'running')
+    ) AS first_turn
+    FROM waiting GROUP BY requester
+), theirs AS MATERIALIZED (
+    SELECT id, row_number() OVER (ORDER BY id) - 1 AS place, turn - first_turn AS ahead
+    FROM waiting JOIN fronts USING (requester)
 ), moved AS (
     SELECT jobs.id, own.turn + place AS turn FROM own, theirs JOIN jobs USING (id)
     WHERE ahead > own.jobs + place AND state = 'queued' AND pool = 'bulk'

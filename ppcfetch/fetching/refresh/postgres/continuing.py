@@ -21,7 +21,7 @@ from ppcfetch.queue.postgres.kinds import put
 _LOCK_DOMAIN = text("SELECT FROM domains WHERE domain = :domain FOR UPDATE")
 
 _STOPPED_JOB = text("""
-SELECT jobs.pages, jobs.searches,
+SELECT jobs.pages, jobs.searches, task -> 'handover' AS handover,
     CASE WHEN stopped.finished_at > clock_timestamp() - CAST(:same_top AS interval)
         THEN checkpoint ELSE checkpoint - 'leaves_top' END AS checkpoint,
     (SELECT checked_at IS NULL FROM domains WHERE domain = stopped.domain) AS is_first
@@ -47,6 +47,9 @@ WHERE id = :job AND state = 'queued' AND wait_reason = ANY(CAST(:limits AS text[
 _CHARGE_WATCHER = text("""
 WITH noted AS (
     UPDATE domains SET continued_at = now() WHERE domain = :domain
+), charged_in_full AS (
+    UPDATE jobs SET task = task - 'handover'
+    WHERE id = (SELECT job_id FROM fetches WHERE id = :fetch)
 ), withdrawn AS (
     DELETE FROM followers WHERE fetch_id = :fetch
 )
@@ -80,7 +83,7 @@ def continue_check(connection: Connection, fetch: Fetch, rest: Continuation) -> 
     task = WalkTask(fetch.id, fetch.domain, max_pages=rest.pages and old.pages + rest.pages)
     job = NewJob(
         kind=WALK,
-        task=task.to_json(),
+        task={**task.to_json(), "handover": old.handover} if old.handover else task.to_json(),
         subject=fetch.domain.name,
         requester=rest.requester,
         pool=rest.pool,

@@ -25,6 +25,8 @@ from ppcfetch.fetching.refresh.fetch import (
 from ppcfetch.fetching.refresh.postgres.agreement import agree, join_billed, read_all
 from ppcfetch.fetching.refresh.postgres.budget import limit_reached
 from ppcfetch.fetching.refresh.postgres.ends import cancel_fetch
+from ppcfetch.fetching.refresh.postgres.handover import hand_over, note_allowance
+from ppcfetch.fetching.refresh.postgres.parties import read_parties
 from ppcfetch.fetching.refresh.postgres.promotion import (
     count_as_promoted,
     promote_on_request,
@@ -197,6 +199,7 @@ def _join(connection: Connection, request: Request, active: Row[Any]) -> None:
         if not quota and request.gives_consent is not False:
             add_consent(connection, active.job_id, request.asked_by)
         promote_on_request(connection, request, fetch)
+    note_allowance(connection, [active.id], request.pages_per_day)
     add_requester(connection, active.id, request.asked_by)
 
 
@@ -222,6 +225,9 @@ def _answer_with_stopped(connection: Connection, request: Request) -> Row[Any] |
     promote_on_request(connection, request, fetch)
     if quota is None and request.asked_by and request.asked_by != fetch.asked_by:
         count_as_promoted(connection, fetch.id, request.asked_by)  # No meter charges the person.
+    note_allowance(connection, [fetch.id], request.pages_per_day)
+    for check in read_parties(connection, [fetch.id]):
+        hand_over(connection, check)
     return connection.execute(_ACTIVE, values).one()
 
 

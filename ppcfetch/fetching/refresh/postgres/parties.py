@@ -6,12 +6,14 @@ That key is missing until one of them joins or withdraws: only the party that qu
 
 import json
 from collections.abc import Collection, Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
 from sqlalchemy import Connection, Row, text
 
 from ppcfetch.fetching.refresh.fetch import FetchReason
 from ppcfetch.fetching.refresh.parties import COMMAND, IMPORT, UNKNOWN, Parties, party_of
+from ppcfetch.fetching.refresh.postgres.handover import hand_over, unable_to_take_over
 from ppcfetch.fetching.refresh.postgres.spending import LIMIT_CODES
 
 _LOCK_JOBS = text("""
@@ -24,6 +26,7 @@ ORDER BY id FOR UPDATE
 _READ_PARTIES = text("""
 SELECT id, job_id, reason, asked_by, also_wanted, payer,
     task -> 'wanted_by' AS wanted_by, task -> 'confirmed_by' AS confirmed_by,
+    task #>> '{handover,to}' AS handed_to, task -> 'pages_per_day' AS pages_per_day,
     coalesce(promoted_from, requester, '') AS requester,
     CASE WHEN promoted_from IS NOT NULL THEN promoted_by END AS visitor,
     promoted_at IS NOT NULL AND promoted_by IS NULL AS is_promoted_by_command,
@@ -91,19 +94,24 @@ def leave_checks(
 ) -> list[Parties]:
     """Leave locked checks, with their cost, to the others who want them.
 
-    Return the checks that nobody else wants. Those are unchanged, for the caller to end.
+    Return the checks that nobody else wants, or only people whose daily allowance is used up.
+    Those are unchanged, for the caller to end.
     """
     unwanted, remaining = [], {}
     for check in checks:
-        if not check.is_wanted_by_others(leaving):
+        excluded = [*leaving, *unable_to_take_over(connection, check, leaving)]
+        if not check.is_wanted_by_others(excluded):
             unwanted.append(check)
             continue
         if (background := check.without(leaving).background) != check.background:
             remaining[check.job_id] = background
-        if payer := check.next_payer(leaving):
+        others = check.without(excluded)
+        if payer := check.next_payer(excluded):
+            others = replace(others, payer=payer.account or check.payer)
             terms = {"payer": payer.account, "keeps_ceiling": payer.keeps_ceiling}
             connection.execute(_CHANGE_PAYER, {"job": check.job_id, **terms})
             connection.execute(_END_WAIT_FOR_PAYER, {"job": check.job_id, "limits": LIMIT_CODES})
+        hand_over(connection, others)
     _store_parties(connection, remaining)
     return unwanted
 
@@ -123,6 +131,8 @@ def _parties_of(row: Row[Any]) -> Parties:
         visitor=f"user:{row.visitor}" if row.visitor in row.people else None,
         payer=row.payer or str(row.asked_by or COMMAND),
         agreed=tuple(row.confirmed_by or ()),
+        charged=row.handed_to or str(row.asked_by or COMMAND),
+        pages_per_day=row.pages_per_day,
     )
 
 

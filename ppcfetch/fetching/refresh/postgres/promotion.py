@@ -113,7 +113,7 @@ def promote_on_visit(connection: Connection, request: Request, fetch: Fetch) -> 
 def promote_on_request(connection: Connection, request: Request, fetch: Fetch) -> None:
     """Make a check interactive and due now, for a button, the API or a command.
 
-    Keeping a check running that has begun costs a person nothing.
+    Keeping a check running that has begun costs a person nothing until it is handed over to them.
     """
     values = {"fetch": fetch.id, "user": request.asked_by, "earlier": None}
     is_by_command = request.asked_by is None and fetch.reason in _BACKGROUND

@@ -113,8 +113,9 @@ def _withdraw(connection: Connection, fetch_id: int, user_id: int) -> bool:
         why = "it was stopped: the rest is read when somebody asks for it"
         stop_check(connection, check.job_id, why)
         connection.execute(_HOLD_BACK, {"fetch": fetch_id})
-    else:
-        leave_checks(connection, [check], [person])
+    elif leave_checks(connection, [check], [person]):  # The others have no pages left.
+        cancel_fetch(connection, fetch_id)
+        return False
     connection.execute(_REMOVE, {"fetch": fetch_id, "user": user_id})
     return True
 

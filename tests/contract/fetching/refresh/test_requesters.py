@@ -116,10 +116,10 @@ def test_withdrawing_makes_room_for_another_fetch_but_not_for_more_pages(
     ask_as(postgres, BEN)
     with pytest.raises(NotAllowedNow):
         ask_as(postgres, ANN, "other.example", limit=1)
+    postgres.run("UPDATE fetches SET pages = 5")
 
     postgres.requesters.withdraw(fetch, ANN)
 
-    postgres.run("UPDATE fetches SET pages = 5")
     with pytest.raises(BudgetUsed):
         postgres.ask("third.example", who=ANN, pages_per_day=1)
     assert not ask_as(postgres, ANN, "other.example", limit=1).joined
