@@ -5,6 +5,7 @@ from dataclasses import replace
 
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.fetching.refresh.postgres.budget import describe_used_allowance
 from ppcfetch.tracking.lists.lists import KeptList
 from ppcfetch.tracking.lists.rows import domains_of_list
 from ppcfetch.tracking.shares.outlook import read_waiting_reasons
@@ -33,6 +34,8 @@ def next_check_of_page(page: DomainPage) -> str:
         reasons = read(read_waiting_reasons, user, [page.domain], every)
         if reason := reasons.get(page.domain.name):
             return f"{reason} {found.slowed}".strip()
+    if found and read(describe_used_allowance, user, site().pages_per_day):
+        found = replace(found, is_all_waiting=True)  # The bar says when a check is possible.
     return replace(found, out_of_order=0).sentence if found else NEVER
 
 

@@ -145,6 +145,20 @@ def test_buttons_give_way_to_that_time_with_the_last_page(
     assert "follow fewer domains" in words(ada.get("/"), ".troubles")
 
 
+@pytest.mark.parametrize(("pages", "is_due"), [(199, True), (200, False)])
+def test_a_watched_domain_is_due_only_with_pages_left(
+    limited: Site, *, pages: int, is_due: bool
+) -> None:
+    limited.store(a_fetch(asked_at=LAST_WEEK, finished_at=LAST_WEEK), ads=[an_ad(7)], count=1)
+    look_up(limited, 2, pages, reason=FetchReason.IMPORT)
+    limited.services.watches.add(ADA.id, DOMAIN)
+
+    page = limited.signed_in().get(ADDRESS).text
+
+    assert ("The next check is due" in page) == is_due
+    assert ("The next check is possible" in page) != is_due
+
+
 def test_billed_retries_postpone_the_next_check_too(site: Site) -> None:
     site.run(AT_A_PROVIDER)
     [(sent_at,)] = site.run(
