@@ -16,6 +16,7 @@ from ppcfetch.fetching.refresh.postgres.continuing import (
     stop_if_waiting,
 )
 from ppcfetch.fetching.refresh.postgres.fetches import POOLS, walk_job
+from ppcfetch.fetching.refresh.postgres.handover import note_allowance
 from ppcfetch.fetching.refresh.postgres.parties import add_party, read_parties
 from ppcfetch.fetching.refresh.postgres.requesters import keep_from_joining
 from ppcfetch.fetching.refresh.postgres.spending import read_sizes
@@ -181,7 +182,9 @@ class PostgresImports:
                 # A withdrawal may end a check until it is locked, so look again afterwards.
                 keep_from_joining(connection, _not_yet_joined(connection, active, party))
                 fresh, active, needed = _sorted_out(connection, domains, wish)
-                add_party(connection, _not_yet_joined(connection, active, party), party)
+                joined = _not_yet_joined(connection, active, party)
+                note_allowance(connection, joined, wish.pages_per_day)
+                add_party(connection, joined, party)
                 connection.execute(_TAKE_OVER, {"ids": active, "requester": wish.requester})
             if needed:
                 keep_budget(connection, wish.asked_by, wish.pages_per_day)
