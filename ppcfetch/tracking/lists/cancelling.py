@@ -1,15 +1,16 @@
 """Cancel the checks of lists. Those that somebody else wants continue; what was read is kept."""
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Iterator, Sequence
+from typing import Any
 
-from sqlalchemy import Connection, Engine, text
+from sqlalchemy import Connection, Engine, Row, text
 
 from ppcfetch.fetching.refresh.postgres.ends import KINDS
-from ppcfetch.fetching.refresh.postgres.parties import leave_checks, lock_parties
+from ppcfetch.fetching.refresh.postgres.parties import add_party, leave_checks, lock_parties
 from ppcfetch.fetching.refresh.postgres.requesters import keep_from_joining
 from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.queue.postgres.kinds import cancel
-from ppcfetch.tracking.scope import WANTED, is_in_a_list, is_wanted
+from ppcfetch.tracking.scope import WANTED
 
 BATCH = 500
 """Checks that are cancelled in one transaction."""
@@ -32,10 +33,12 @@ WHERE state = 'active'
 ORDER BY id
 """)
 
-# One row is a check of a domain that the person no longer lists or watches. It `is_needed` if
-# somebody else lists or watches that domain.
+# One row is a check of a domain that the person no longer lists or watches. Its `watcher` is
+# another user who has the domain checked regularly, if there is one.
 _ORPHANED_CHECKS = text(f"""
-SELECT id, {is_wanted("fetches.domain")} OR {is_in_a_list("fetches.domain")} AS is_needed
+SELECT id, (
+    SELECT min(user_id) FROM ({WANTED}) wanted WHERE wanted.domain = fetches.domain
+) AS watcher
 FROM fetches
 WHERE id = ANY(CAST(:ids AS bigint[]))
     AND NOT EXISTS (
@@ -76,25 +79,28 @@ def cancel_orphans(engine: Engine, user_id: int, domains: Sequence[str] | None =
         with translated(), engine.begin() as connection:
             keep_from_joining(connection, batch)
             orphans = connection.execute(_ORPHANED_CHECKS, {"ids": batch, "user": user_id}).all()
-            needed = {check.id for check in orphans if check.is_needed}
-            cancelled += _withdraw(connection, [check.id for check in orphans], parties, needed)
+            _add_watchers(connection, orphans)
+            cancelled += _withdraw(connection, [check.id for check in orphans], parties)
     return cancelled
+
+
+def _add_watchers(connection: Connection, orphans: Sequence[Row[Any]]) -> None:
+    """Let other users' watches join the checks. The schedule itself joins no active check."""
+    lock_parties(connection, [check.id for check in orphans])  # Jobs are locked in one order.
+    for watcher in {check.watcher for check in orphans} - {None}:
+        watched = [check.id for check in orphans if check.watcher == watcher]
+        add_party(connection, watched, f"schedule:{watcher}")
 
 
 def _batches(fetch_ids: Sequence[int]) -> Iterator[Sequence[int]]:
     return (fetch_ids[start : start + BATCH] for start in range(0, len(fetch_ids), BATCH))
 
 
-def _withdraw(
-    connection: Connection,
-    fetch_ids: Sequence[int],
-    parties: Sequence[str],
-    spared: Collection[int] = (),
-) -> int:
-    """Withdraw some parties from checks; return how many have ended. The `spared` ones go on."""
+def _withdraw(connection: Connection, fetch_ids: Sequence[int], parties: Sequence[str]) -> int:
+    """Withdraw some parties from checks; return how many have ended."""
     checks = lock_parties(connection, fetch_ids)
     own = [check for check in checks if any(party in check for party in parties)]
     unwanted = leave_checks(connection, own, parties)
-    jobs = [check.job_id for check in unwanted if check.fetch_id not in spared]
+    jobs = [check.job_id for check in unwanted]
     cancel(connection, jobs, KINDS)
     return len(jobs)

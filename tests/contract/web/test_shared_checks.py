@@ -129,6 +129,20 @@ def test_a_check_goes_on_for_whoever_remains(billed, *, queued, joined, together
         assert who_pays(billed) == "ended"
 
 
+@pytest.mark.parametrize("queued", ["list", "watch"])
+@pytest.mark.parametrize(("bob_watches", "outcome"), [(True, "bob"), (False, "ended")])
+def test_a_deleted_list_never_pays_for_somebody_elses_domain(billed, queued, bob_watches, outcome):
+    withdraw = want(billed, queued, ADA)
+    billed.services.lists.create(BOB.id, "Unchecked", [DOMAIN])
+    if bob_watches:
+        billed.services.watches.add(BOB.id, DOMAIN)
+
+    withdraw()
+
+    assert who_pays(billed) == outcome
+    assert charges_after(billed, 30)[0] == 0
+
+
 def charges_after(site, pages):
     """Let the check reach a page; return what Ada and Bob have used of 200 pages a day."""
     site.run("UPDATE fetches SET pages = :pages WHERE state = 'active'", pages=pages)

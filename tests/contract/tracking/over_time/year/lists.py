@@ -92,9 +92,7 @@ class Lists(Stage):
             and fetch.asked_by == self.people[who].id
             and not fetch.also_wanted
         }
-        others = [
-            one.domains for one in self.model.lists.values() if one.owner not in self.model.disabled
-        ]
+        others = [other.domains for other in self.model.lists.values() if other.owner == who]
         ended = before.keys() - self.product.running().keys()
         # A shared check ends too, if the others have withdrawn before.
         shared = {name for name in kept.domains if name in before and before[name].also_wanted}
