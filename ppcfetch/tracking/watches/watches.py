@@ -19,6 +19,7 @@ from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.infrastructure.database.places import count_alone
 from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.tracking.lateness.standstills import note_standstill
+from ppcfetch.tracking.lists.cancelling import cancel_orphans
 from ppcfetch.tracking.lists.roles import SET_WATCH_ROLE, Role
 from ppcfetch.tracking.scope import WANTED, WATCHED
 from ppcfetch.tracking.shares.attempts import note_attempts
@@ -164,9 +165,10 @@ class PostgresWatches:
             note_standstill(connection)
 
     def remove(self, user_id: int, domain: DomainName) -> None:
-        """Remove a domain from a person's list."""
+        """End a user's watch of a domain, and withdraw that watch from a check in progress."""
         with translated(), self._writing.begin() as connection:
             connection.execute(_REMOVE, {"user": user_id, "domain": domain.name})
+        cancel_orphans(self._writing, user_id, [domain.name])
 
     def has(self, user_id: int, domain: DomainName) -> bool:
         """Return whether a domain is on a person's list."""

@@ -85,10 +85,13 @@ def want(site, way, user):
     if way == "import":
         queue(site)
         return lambda: call_off_imports(site)
-    if way in {"list", "watch"}:
+    if way == "watch":
+        site.services.watches.add(user.id, DOMAIN)
+        queue(site, reason=FetchReason.SCHEDULE, owner=user.id)
+        return lambda: post(site, user, form="unwatch")
+    if way == "list":
         list_id = site.services.lists.create(user.id, "Shops", [DOMAIN])
-        reason = FetchReason.SCHEDULE if way == "watch" else FetchReason.IMPORT
-        queue(site, reason=reason, owner=user.id)
+        queue(site, reason=FetchReason.IMPORT, owner=user.id)
         return lambda: site.services.lists.delete(list_id, user.id)
     if way == "api":
         assert request_by_api(site, user) == 202
