@@ -1,1 +1,1 @@
-"""Who can sign in: users, passwords and sessions. Start at `users`."""
+"""User accounts: passwords, second factors, sessions and API keys. Start at `users`."""

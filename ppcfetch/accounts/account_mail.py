@@ -1,7 +1,9 @@
-"""Mail about passwords and changes of address: queued in PostgreSQL, and tried again for a day.
+"""The queue of account e-mails: password resets, registrations, invitations, address changes.
 
-The site runs these jobs, not the workers: whoever can make or read a link can take over an account.
-Each attempt makes its own link, so none is stored, and a late mail still has its full time.
+Each e-mail is a row in PostgreSQL, and is retried with exponential backoff for a day. The website's
+process sends them, not the workers, because whoever can create or read a password link can take
+over an account. Each attempt creates a new link, so no link is stored in the queue, and a delayed
+e-mail's link is still valid for its full lifetime.
 """
 
 import re
@@ -27,7 +29,7 @@ from ppcfetch.tracking.scope import visible_to
 from ppcfetch.words import _, duration
 
 FIRST_DELAY = timedelta(minutes=1)
-"""Longer than an attempt can take, so that it is the attempt's lease as well."""
+"""The first retry delay exceeds any attempt's duration, so it also keeps other senders away."""
 MAX_DELAY = timedelta(minutes=15)
 GIVE_UP_AFTER = timedelta(days=1)
 ALARM_AFTER = timedelta(minutes=10)
@@ -67,15 +69,16 @@ say. To join, choose a password:
 The link works once, within {time}. If it has expired, ask for a new invitation.
 """)
 
-# The new ID keeps an attempt that is under way from ending the new request.
-_PUT = text("""
+# A repeated request gets a new ID, so that an attempt in progress does not delete it on success.
+_ENQUEUE_MAIL = text("""
 INSERT INTO account_mail (email, is_new, is_invitation, return_path)
 VALUES (:email, :is_new, :is_invitation, :return_path)
 ON CONFLICT (email) DO UPDATE SET id = excluded.id, is_new = account_mail.is_new OR excluded.is_new,
     is_invitation = account_mail.is_invitation OR excluded.is_invitation,
     return_path = excluded.return_path, created_at = now(), due_at = now(), attempts = 0
 """)
-_TAKE = text("""
+# Returns one due e-mail and schedules its retry. A drill (a restore rehearsal) sends nothing.
+_LEASE_NEXT_MAIL = text("""
 UPDATE account_mail SET attempts = attempts + 1, due_at = clock_timestamp()
     + least(CAST(:first AS interval) * 2 ^ least(attempts, 10), CAST(:longest AS interval))
 WHERE id = (
@@ -86,17 +89,20 @@ WHERE id = (
 )
 RETURNING id, email, is_new, is_invitation, attempts, change_id, created_at, return_path
 """).bindparams(first=FIRST_DELAY, longest=MAX_DELAY, age=GIVE_UP_AFTER)
-_END = text("DELETE FROM account_mail WHERE id = :id")
-_FAILED = text("UPDATE account_mail SET error = :error WHERE id = :id")
-_GIVE_UP = text("DELETE FROM account_mail WHERE created_at < now() - CAST(:age AS interval)")
-_FAILING = text("""
+_DELETE_MAIL = text("DELETE FROM account_mail WHERE id = :id")
+_SET_ERROR = text("UPDATE account_mail SET error = :error WHERE id = :id")
+_DELETE_OLD_MAIL = text(
+    "DELETE FROM account_mail WHERE created_at < now() - CAST(:age AS interval)"
+)
+_SELECT_OLDEST_ERROR = text("""
 SELECT error FROM account_mail
 WHERE error IS NOT NULL AND created_at < now() - CAST(:age AS interval) ORDER BY created_at LIMIT 1
 """)
 
-# An account that an operator has disabled or given something stays, and so does a registration that
-# was given a role. An invitation ends with its role, unless no other operator could repeat it.
-_FORGET = text(f"""
+# Deletes old accounts that never got a password. It keeps accounts that are disabled or own
+# anything, registrations that were given a role, and invited operators if no other operator could
+# invite them again.
+_DELETE_UNUSED_ACCOUNTS = text(f"""
 DELETE FROM users
 WHERE created_at < now() - CAST(:age AS interval) AND disabled_at IS NULL
     AND CASE password_hash
@@ -112,12 +118,15 @@ WHERE created_at < now() - CAST(:age AS interval) AND disabled_at IS NULL
     AND NOT EXISTS (SELECT FROM ({visible_to("users.id")}) seen WHERE seen.user_id = users.id)
 """)  # noqa: S608 -- our own text
 
-_LIKE_TOKEN = re.compile(r"(?<=/password/)\S+|(?<=/address/)\S+|[\w-]{40,}")
-"""A spam filter may quote the link that it refuses."""
+_TOKEN_PATTERN = re.compile(r"(?<=/password/)\S+|(?<=/address/)\S+|[\w-]{40,}")
+"""Matches tokens to redact from errors: a spam filter may quote the link that it refuses."""
 
 
 class AccountMail:
-    """The queue. The engine needs the rights of the site. Raises: DatabaseUnavailable."""
+    """Queues and sends account e-mails. The engine needs the website's database privileges.
+
+    `site` is always the base URL for links. Raises: DatabaseUnavailable.
+    """
 
     def __init__(self, engine: Engine) -> None:
         self._engine = engine
@@ -133,12 +142,13 @@ class AccountMail:
         is_invitation: bool = False,
         return_path: str | None = None,
     ) -> None:
-        """Queue a mail, in the same time whether the address has an account or not.
+        """Queue an e-mail with a password link, taking equally long for an unknown address.
 
+        `is_new` means a registration: a missing account is created when the e-mail is sent.
         `return_path` is the page of this site that opens once the password is set.
         """
-        self._run(
-            _PUT,
+        self._execute(
+            _ENQUEUE_MAIL,
             email=email.text,
             is_new=is_new,
             is_invitation=is_invitation,
@@ -146,34 +156,34 @@ class AccountMail:
         )
 
     def send_next(self, send: Callable[[Mail], None], site: str) -> bool:
-        """Try one mail that is due, with a link to this site; return whether there was one."""
+        """Try to send the next due e-mail. Return False if none was due."""
         with translated(), self._engine.begin() as connection:
-            job = connection.execute(_TAKE).one_or_none()
+            job = connection.execute(_LEASE_NEXT_MAIL).one_or_none()
             if job is None:
                 return False
             refuse_if_outdated(connection)
         if job.change_id is not None:
-            self._send_about_address(job, send, site)
+            self._send_address_mail(job, send, site)
             return True
-        log, account = structlog.get_logger(), self._account(job)
+        log, account = structlog.get_logger(), self._find_or_register_account(job)
         if account is None or account.is_disabled:
-            self._run(_END, id=job.id)
+            self._execute(_DELETE_MAIL, id=job.id)
             log.info("password_link.not_sent")
             return True
-        # A retry must not end a link that an operator has handed over, or that did arrive. Nor
-        # may the form for a forgotten password, which anybody can send, end an invitation.
+        # A retry must not revoke a link that an operator passed on, or that did arrive. And the
+        # "forgot password" form, which anybody can submit, must not revoke an invitation.
         replace = job.attempts == 1 and (job.is_invitation or account.password_hash != INVITED)
-        life = invitation_life(account) if job.is_invitation else LIFE
-        token = self._links.create(account.user.id, replace=replace, life=life)
+        link_ttl = invitation_life(account) if job.is_invitation else LIFE
+        token = self._links.create(account.user.id, replace=replace, life=link_ttl)
         link = f"{site}/password/{token}"
         if job.return_path:
             link += f"?{urlencode({'next': job.return_path})}"
-        mail = _mail(account, link, life, is_invitation=job.is_invitation)
+        mail = _password_mail(account, link, link_ttl, is_invitation=job.is_invitation)
         error = self._try_sending(job, send, mail)
         if error is None or job.is_invitation:
             note_invitation(self._engine, account.user.id, error)
         if error is None:
-            self._run(_END, id=job.id)
+            self._execute(_DELETE_MAIL, id=job.id)
             log.info("password_link.sent", user=account.user.id)
         else:
             log.warning("password_link.failed", user=account.user.id, error=error)
@@ -183,41 +193,45 @@ class AccountMail:
         """Delete old requests, unconfirmed accounts and expired invitations; send what is due."""
         with translated(), self._engine.begin() as connection:
             refuse_if_outdated(connection)
-            connection.execute(_GIVE_UP, {"age": GIVE_UP_AFTER})
-        self._run(_FORGET, age=UNCONFIRMED_KEPT)
+            connection.execute(_DELETE_OLD_MAIL, {"age": GIVE_UP_AFTER})
+        self._execute(_DELETE_UNUSED_ACCOUNTS, age=UNCONFIRMED_KEPT)
         self._changes.forget_old()
         self.send_due(send, site)
 
     def send_due(self, send: Callable[[Mail], None] | None, site: str) -> None:
-        """Try all requests that are due; without a way to send, do nothing."""
+        """Try to send all due e-mails. Do nothing if `send` is None (no mail server)."""
         while send is not None and self.send_next(send, site):
             pass
 
-    def _send_about_address(self, job: Row[Any], send: Callable[[Mail], None], site: str) -> None:
+    def _send_address_mail(self, job: Row[Any], send: Callable[[Mail], None], site: str) -> None:
         composed = self._changes.compose(job.change_id, site)
-        error = None if composed is None else self._try_sending(job, send, _with_html(*composed))
+        error = None if composed is None else self._try_sending(job, send, _build_mail(*composed))
         if error is None:
-            self._run(_END, id=job.id)
+            self._execute(_DELETE_MAIL, id=job.id)
         else:
             structlog.get_logger().warning("address_mail.failed", error=error)
 
     def _try_sending(self, job: Row[Any], send: Callable[[Mail], None], mail: Mail) -> str | None:
-        """Send a job's mail and return the error, if any. A refusal for good ends the job."""
+        """Send an e-mail and return the error, if any. A permanent refusal deletes the job."""
         try:
             send(mail)
         except (MessageNotSent, MessageRefused) as failure:
-            error = _LIKE_TOKEN.sub("…", str(failure))
+            error = _TOKEN_PATTERN.sub("…", str(failure))
             with translated(), self._engine.connect() as connection:
-                ours = None if is_recipients_fault(connection, failure, job.created_at) else error
-            self._run(
-                _END if isinstance(failure, MessageRefused) else _FAILED, id=job.id, error=ours
+                server_error = (
+                    None if is_recipients_fault(connection, failure, job.created_at) else error
+                )
+            self._execute(
+                _DELETE_MAIL if isinstance(failure, MessageRefused) else _SET_ERROR,
+                id=job.id,
+                error=server_error,
             )
             return error
         with translated(), self._engine.begin() as connection:
             note_account_mail_sent(connection)
         return None
 
-    def _account(self, job: Row[Any]) -> Account | None:
+    def _find_or_register_account(self, job: Row[Any]) -> Account | None:
         email = EmailAddress(job.email)
         account = self._users.by_email(email)
         if account is None and job.is_new:
@@ -225,29 +239,31 @@ class AccountMail:
             structlog.get_logger().info("user.registered", user=account.user.id)
         return account
 
-    def _run(self, statement: TextClause, **values: object) -> None:
+    def _execute(self, statement: TextClause, **parameters: object) -> None:
         with translated(), self._engine.begin() as connection:
-            connection.execute(statement, values)
+            connection.execute(statement, parameters)
 
 
 def lasting_failure(engine: Engine) -> str | None:
-    """Return how our mail server fails, if somebody has waited for `ALARM_AFTER`."""
+    """Return our mail server's error if a failing e-mail is older than `ALARM_AFTER`."""
     with translated(), engine.connect() as connection:
-        error: str | None = connection.scalar(_FAILING, {"age": ALARM_AFTER})
+        error: str | None = connection.scalar(_SELECT_OLDEST_ERROR, {"age": ALARM_AFTER})
     return error
 
 
-def _mail(account: Account, link: str, life: timedelta, *, is_invitation: bool) -> Mail:
+def _password_mail(
+    account: Account, link: str, link_ttl: timedelta, *, is_invitation: bool
+) -> Mail:
     is_new = account.password_hash == UNCONFIRMED
-    subject, form = (WELCOME_SUBJECT, WELCOME_TEXT) if is_new else (SUBJECT, TEXT)
+    subject, template = (WELCOME_SUBJECT, WELCOME_TEXT) if is_new else (SUBJECT, TEXT)
     if is_invitation and account.invited_by:
-        subject, form = _INVITED_BY_SUBJECT.format(sender=account.invited_by), _INVITED_BY_TEXT
+        subject, template = _INVITED_BY_SUBJECT.format(sender=account.invited_by), _INVITED_BY_TEXT
     elif is_invitation:
-        subject, form = INVITATION_SUBJECT, INVITATION_TEXT
-    words = form.format(link=link, time=duration(life), sender=account.invited_by)
-    return _with_html(account.user.email, subject, words, link)
+        subject, template = INVITATION_SUBJECT, INVITATION_TEXT
+    body = template.format(link=link, time=duration(link_ttl), sender=account.invited_by)
+    return _build_mail(account.user.email, subject, body, link)
 
 
-def _with_html(to: str, subject: str, words: str, link: str | None) -> Mail:
-    html = render("account.html", subject=subject, paragraphs=words.split("\n\n"), link=link)
-    return Mail(to, subject, words, html)
+def _build_mail(to: str, subject: str, body: str, link: str | None) -> Mail:
+    html = render("account.html", subject=subject, paragraphs=body.split("\n\n"), link=link)
+    return Mail(to, subject, body, html)

@@ -1,9 +1,11 @@
-"""Changes of an account's e-mail address: the new address confirms, and the old one is told.
+"""Change an account's e-mail address: the new address confirms, and the old one is notified.
 
-The mail goes through the queue of `account_mail`, so a request takes the same time whether the
-new address has an account or not. A link works only for its signed-in requester, so the owner of
-a mistyped address cannot take the account. If an invitation has not been accepted, the old address
-may be a stranger's: it is told nothing, and the invitation goes to the new one.
+The e-mails go through the queue in `account_mail`, so the response time does not reveal whether the
+new address has an account. A confirmation link works only for the signed-in user who requested it,
+so the owner of a mistyped address cannot take over the account.
+
+If an invitation has not been accepted yet, the old address may belong to somebody unrelated. That
+address is then not notified, and the invitation is sent again to the new address.
 """
 
 from sqlalchemy import Connection, Engine, exc, text
@@ -33,15 +35,15 @@ If you did not want this, tell the operators of the site at once.
 """)
 
 _LOCK_USER = text("SELECT email FROM users WHERE id = :user FOR UPDATE")
-_CANCEL = text("DELETE FROM address_changes WHERE user_id = :user AND NOT is_done")
-_ADD = text("""
+_CANCEL_PENDING_CHANGE = text("DELETE FROM address_changes WHERE user_id = :user AND NOT is_done")
+_INSERT_CHANGE_AND_MAIL = text("""
 WITH change AS (
     INSERT INTO address_changes (user_id, old_email, new_email, is_done)
     VALUES (:user, :old, :new, :is_done) RETURNING id
 )
 INSERT INTO account_mail (change_id, is_new) SELECT id, false FROM change
 """)
-_READ = text("SELECT * FROM address_changes WHERE id = :id")
+_SELECT_CHANGE = text("SELECT * FROM address_changes WHERE id = :id")
 _IS_TAKEN = text("""
 SELECT EXISTS (SELECT FROM users WHERE email = ANY(CAST(:spellings AS text[])) AND id <> :user)
 """)
@@ -50,14 +52,15 @@ UPDATE address_changes
 SET token_hash = :token_hash, expires_at = clock_timestamp() + CAST(:life AS interval)
 WHERE id = :id
 """).bindparams(life=LIFE)
-_BY_LINK = text("""
+_SELECT_NEW_EMAIL = text("""
 SELECT new_email FROM address_changes
 WHERE token_hash = :token_hash AND user_id = :user AND expires_at > clock_timestamp()
 """)
-_MOVE = text("""
+_SET_EMAIL = text("""
 WITH links AS (DELETE FROM password_links WHERE user_id = :user)
 UPDATE users SET email = :new WHERE id = :user
 """)
+# Redirects the invitation to the new address. Affects no row if the account has a password.
 _INVITE_AGAIN = text("""
 WITH invited AS (
     UPDATE users SET invitation_error = NULL
@@ -68,14 +71,14 @@ WITH invited AS (
 INSERT INTO account_mail (email, is_new, is_invitation) SELECT :new, false, true FROM invited
 ON CONFLICT (email) DO UPDATE SET is_invitation = true, created_at = now(), due_at = now()
 """).bindparams(unused=[*NO_PASSWORD])
-_FORGET = text("""
+_DELETE_EXPIRED_CHANGES = text("""
 DELETE FROM address_changes WHERE expires_at <= now()
     AND NOT EXISTS (SELECT FROM account_mail WHERE change_id = address_changes.id)
 """)
 
 
 class AddressChanges:
-    """Changes of address in PostgreSQL. The engine needs the rights of the site."""
+    """Address changes in PostgreSQL. The engine needs the website's database privileges."""
 
     def __init__(self, engine: Engine) -> None:
         self._engine = engine
@@ -88,30 +91,37 @@ class AddressChanges:
     def new_address(self, user_id: int, token: str) -> EmailAddress:
         """Return the address that a user's link confirms. Raises: LinkExpired."""
         with translated(), self._engine.connect() as connection:
-            return _by_link(connection, user_id, token)
+            return _address_for_token(connection, user_id, token)
 
     def confirm(self, user_id: int, token: str) -> None:
         """Use up a link and change the address. Raises: LinkExpired, AddressTaken."""
         action = OperatorAction(user_target(user_id), Action.CHANGE_ADDRESS)
         with translated(), self._engine.begin() as connection:
             connection.execute(_LOCK_USER, {"user": user_id})
-            _move(connection, user_id, _by_link(connection, user_id, token), action)
+            _apply_change(
+                connection, user_id, _address_for_token(connection, user_id, token), action
+            )
 
     def change(self, user: User, new: EmailAddress, action: OperatorAction) -> None:
         """Change an address for an operator, without a confirmation. Raises: AddressTaken."""
         with translated(), self._engine.begin() as connection:
-            _move(connection, user.id, new, action)
+            _apply_change(connection, user.id, new, action)
 
     def compose(self, change_id: int, site: str) -> tuple[str, str, str, str | None] | None:
-        """Return recipient, subject, text and link of a change's mail; None if it gets none."""
+        """Return a change's e-mail as (recipient, subject, text, link); None if none is due.
+
+        A completed change gets a notice to the old address. A pending change gets a new
+        confirmation link under the base URL `site`, unless the new address is taken.
+        """
         with translated(), self._engine.begin() as connection:
-            change = connection.execute(_READ, {"id": change_id}).one_or_none()
+            change = connection.execute(_SELECT_CHANGE, {"id": change_id}).one_or_none()
             if change is None:
                 return None
             old, new = change.old_email, change.new_email
             if change.is_done:
                 return old, _NOTICE_SUBJECT, _NOTICE_TEXT.format(site=site, old=old, new=new), None
-            # The row looks the same for a taken address, because its requester can download it.
+            # Store a link even if the address is taken. Users can download their own data, so the
+            # row must not reveal who has an account.
             token = new_token()
             connection.execute(_SET_LINK, {"id": change_id, "token_hash": token_hash(token)})
             if _is_taken(connection, change.user_id, EmailAddress(new)):
@@ -122,14 +132,16 @@ class AddressChanges:
     def forget_old(self) -> None:
         """Delete the changes that have neither a working link nor a waiting mail."""
         with translated(), self._engine.begin() as connection:
-            connection.execute(_FORGET)
+            connection.execute(_DELETE_EXPIRED_CHANGES)
 
 
-def _by_link(connection: Connection, user_id: int, token: str) -> EmailAddress:
-    new = connection.scalar(_BY_LINK, {"token_hash": token_hash(token), "user": user_id})
-    if new is None:
+def _address_for_token(connection: Connection, user_id: int, token: str) -> EmailAddress:
+    new_email = connection.scalar(
+        _SELECT_NEW_EMAIL, {"token_hash": token_hash(token), "user": user_id}
+    )
+    if new_email is None:
         raise LinkExpired(_("This link has expired, was used already, or is for another account."))
-    return EmailAddress(new)
+    return EmailAddress(new_email)
 
 
 def _is_taken(connection: Connection, user_id: int, email: EmailAddress) -> bool:
@@ -139,21 +151,25 @@ def _is_taken(connection: Connection, user_id: int, email: EmailAddress) -> bool
 def _replace_change(
     connection: Connection, user_id: int, new: EmailAddress, *, is_done: bool
 ) -> None:
-    """Cancel a user's unconfirmed change, and store another one with its mail."""
+    """Cancel a user's pending change, store the new change, and queue its e-mail."""
     old = connection.scalar(_LOCK_USER, {"user": user_id})
-    connection.execute(_CANCEL, {"user": user_id})
-    connection.execute(_ADD, {"user": user_id, "old": old, "new": new.text, "is_done": is_done})
+    connection.execute(_CANCEL_PENDING_CHANGE, {"user": user_id})
+    connection.execute(
+        _INSERT_CHANGE_AND_MAIL, {"user": user_id, "old": old, "new": new.text, "is_done": is_done}
+    )
 
 
-def _move(connection: Connection, user_id: int, new: EmailAddress, action: OperatorAction) -> None:
-    """Change the address, end the password links that went to the old one, and queue the mail."""
-    taken = AddressTaken(_("{} already has an account.").format(new.text))
-    if _is_taken(connection, user_id, new):
-        raise taken
-    if not connection.execute(_INVITE_AGAIN, {"user": user_id, "new": new.text}).rowcount:
-        _replace_change(connection, user_id, new, is_done=True)
+def _apply_change(
+    connection: Connection, user_id: int, new_email: EmailAddress, action: OperatorAction
+) -> None:
+    """Change the address, revoke password links, and queue the notice or new invitation."""
+    taken_error = AddressTaken(_("{} already has an account.").format(new_email.text))
+    if _is_taken(connection, user_id, new_email):
+        raise taken_error
+    if not connection.execute(_INVITE_AGAIN, {"user": user_id, "new": new_email.text}).rowcount:
+        _replace_change(connection, user_id, new_email, is_done=True)
     try:
-        connection.execute(_MOVE, {"user": user_id, "new": new.text})
+        connection.execute(_SET_EMAIL, {"user": user_id, "new": new_email.text})
     except exc.IntegrityError:  # somebody registered it at this very moment
-        raise taken from None
+        raise taken_error from None
     note(connection, action, user_target(user_id))

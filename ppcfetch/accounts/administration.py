@@ -1,4 +1,8 @@
-"""What operators do with accounts: list, create, promote, disable and delete them."""
+"""Account management for the console and the CLI: list, create, promote, disable and delete.
+
+Operators are the site's administrators. Operators and colleagues together form the team, whose
+members share domain lists. Each `action` argument says who does what, for the audit log.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -18,7 +22,7 @@ from ppcfetch.tracking.lists.team import end_access_of, hand_over_team_lists, is
 from ppcfetch.verdicts.store import count_for_team
 from ppcfetch.words import _
 
-_LIST = text(f"""
+_SELECT_USERS = text(f"""
 SELECT id, email, operator, disabled_at, created_at,
     (SELECT count(*) FROM api_keys WHERE user_id = users.id) AS keys,
     greatest(
@@ -32,7 +36,7 @@ WHERE id = coalesce(CAST(:id AS bigint), id) AND email > :after AND strpos(email
 ORDER BY email LIMIT :count
 """)  # noqa: S608 -- our own text
 
-_CHANGES = {
+_UPDATE_BY_ACTION = {
     Action.MAKE_OPERATOR: text("UPDATE users SET operator = true WHERE id = :id"),
     Action.REMOVE_OPERATOR: text("UPDATE users SET operator = false WHERE id = :id"),
     Action.MAKE_COLLEAGUE: text("UPDATE users SET colleague = true WHERE id = :id"),
@@ -45,20 +49,20 @@ _CHANGES = {
 
 _RESET_SECOND_FACTOR = text("DELETE FROM second_factors WHERE user_id = :id")
 
-_FIND = text("SELECT id FROM users WHERE email = :email FOR UPDATE")
+_LOCK_USER = text("SELECT id FROM users WHERE email = :email FOR UPDATE")
 
-# Locked, so that two operators who leave at the same moment do not each count on the other.
-_OPERATORS = text("""
+# Without the lock, the last two operators could delete their accounts at the same moment.
+_LOCK_OPERATORS = text("""
 SELECT email, password_hash <> ALL(:unused) AS can_sign_in FROM users
 WHERE operator AND disabled_at IS NULL ORDER BY id FOR NO KEY UPDATE
 """).bindparams(unused=[*NO_PASSWORD])
 
-_DELETE = text("DELETE FROM users WHERE id = :id")
+_DELETE_USER = text("DELETE FROM users WHERE id = :id")
 
 
 @dataclass(frozen=True, slots=True)
 class Person:
-    """A row of the list of accounts."""
+    """An account, as shown in the operators' list of users."""
 
     id: int
     email: str
@@ -66,9 +70,9 @@ class Person:
     disabled_at: datetime | None
     created_at: datetime
     keys: int
-    """API keys."""
+    """The number of API keys."""
     last_seen: datetime | None
-    """When they last signed in, or a key was last used; None if that is no longer known."""
+    """The time of the latest sign-in, visit or use of an API key; None if none is on record."""
     colleague: bool = False
     has_second_factor: bool = False
 
@@ -76,15 +80,18 @@ class Person:
 def list_people(
     connection: Connection, *, containing: str = "", after: str = "", count: int | None = None
 ) -> Sequence[Person]:
-    """Return accounts by address, by default all; `after` ended the previous page."""
-    values = {"id": None, "containing": containing.lower(), "after": after, "count": count}
-    return [Person(*row) for row in connection.execute(_LIST, values)]
+    """Return up to `count` accounts (by default all), ordered by e-mail address.
+
+    `containing` filters by part of the address. `after` is the previous page's last address.
+    """
+    parameters = {"id": None, "containing": containing.lower(), "after": after, "count": count}
+    return [Person(*row) for row in connection.execute(_SELECT_USERS, parameters)]
 
 
 def read_person(connection: Connection, user_id: int) -> Person:
     """Return one account. Raises: NotFound."""
-    values = {"id": user_id, "containing": "", "after": "", "count": 1}
-    row = connection.execute(_LIST, values).one_or_none()
+    parameters = {"id": user_id, "containing": "", "after": "", "count": 1}
+    row = connection.execute(_SELECT_USERS, parameters).one_or_none()
     if row is None:
         raise NotFound(f"there is no user {user_id}")
     return Person(*row)
@@ -100,14 +107,14 @@ def create_account(
     operator: bool = False,
     colleague: bool = False,
 ) -> User:
-    """Create an account as `add_user` does, and record who did. Raises: NotAllowedNow.
+    """Create an account as `add_user` does, with an audit entry. Raises: NotAllowedNow.
 
     Without a password this is an invitation, which may be repeated until it has been accepted.
     """
     users = Users(engine)
-    known = None if password else users.by_email(EmailAddress.parse(email))
-    if known and known.is_unused and not known.is_disabled:
-        user = known.user
+    existing = None if password else users.by_email(EmailAddress.parse(email))
+    if existing and existing.is_unused and not existing.is_disabled:
+        user = existing.user
     else:
         user = add_user(email, password, operator=operator, users=users, passwords=passwords)
     PostgresAudit(engine).note(action, user_target(user.id))
@@ -119,20 +126,20 @@ def create_account(
 
 
 def change_user(engine: Engine, email: EmailAddress, action: OperatorAction) -> None:
-    """Change somebody's role, or disable or enable the account. Raises: NotFound.
+    """Change a user's role, or disable or enable the account, as `action.action` says.
 
-    Disabled people are signed out, their keys stop working, and their lists are not checked.
-    The team keeps its lists when their owner is disabled or leaves it.
-    Raises: NotAllowedNow if signed-in operators would lock themselves out.
+    Disabled users are signed out, their API keys stop working, and their domain lists are no longer
+    checked for ads. The team keeps its lists when their owner is disabled or leaves the team.
+    Raises: NotFound; NotAllowedNow if a signed-in operator would lock themselves out.
     """
     if action.who == email.text and action.action in {Action.DISABLE_USER, Action.REMOVE_OPERATOR}:
         raise NotAllowedNow(
             _("This is your account. Only another operator can disable or demote it.")
         )
     with translated(), engine.begin() as connection:
-        user_id = _find(connection, email)
+        user_id = _lock_user_id(connection, email)
         was_member = is_member(connection, user_id)
-        connection.execute(_CHANGES[action.action], {"id": user_id})
+        connection.execute(_UPDATE_BY_ACTION[action.action], {"id": user_id})
         if is_member(connection, user_id):
             count_for_team(connection, user_id)
         elif was_member:
@@ -155,7 +162,7 @@ def reset_second_factor(engine: Engine, email: EmailAddress, action: OperatorAct
     if action.who == email.text:
         raise NotAllowedNow(_("Only another operator can reset your second factor."))
     with translated(), engine.begin() as connection:
-        user_id = _find(connection, email)
+        user_id = _lock_user_id(connection, email)
         if not connection.execute(_RESET_SECOND_FACTOR, {"id": user_id}).rowcount:
             raise NotAllowedNow(_("{} has no second factor.").format(email.text))
         connection.execute(SIGN_OUT, {"id": user_id})
@@ -169,46 +176,49 @@ def delete_user(
     *,
     keep_an_operator: bool = False,
 ) -> None:
-    """Delete an account with everything that only its owner uses. Raises: NotFound.
+    """Delete an account, with all data that no other user needs. Audit it if `action` is given.
 
-    Checks stay, the team keeps its lists, and shared lists that others use belong to one of them.
-    An operator's action is recorded.
-    Raises: NotAllowedNow with `keep_an_operator`, if no other operator could sign in afterwards.
+    Past checks for ads stay, and the team keeps its domain lists. A shared list that others use is
+    transferred to one of those users.
+    Raises: NotFound; NotAllowedNow with `keep_an_operator`, if no other operator could sign in.
     """
     with translated(), engine.begin() as connection:
-        if keep_an_operator:  # First: two operators who each held their own row would deadlock.
+        # Lock all operators first: two who had each locked their own row would deadlock.
+        if keep_an_operator:
             _require_other_operator(connection, email)
         lock_alerts(connection, email.text)
-        user_id = _find(connection, email)
+        user_id = _lock_user_id(connection, email)
         hand_over_team_lists(connection, user_id)
         hand_on_lists(connection, user_id)
-        connection.execute(_DELETE, {"id": user_id})
+        connection.execute(_DELETE_USER, {"id": user_id})
         if action is not None:
             note(connection, action, user_target(user_id))
     cancel_orphans(engine, user_id)
 
 
 def user_target(user_id: int) -> str:
-    """Name an account as the target of an action, so that nothing personal outlives it."""
+    """Return a user's label in the audit log. It has no personal data to outlive the account."""
     return f"user {user_id}"
 
 
 def note_own(
     connection: Connection, user_id: int, action: Action, reason: str | None = None
 ) -> None:
-    """Record in the audit log what somebody did with their own account."""
+    """Record in the audit log an action that a user took on their own account."""
     note(connection, OperatorAction(user_target(user_id), action, reason), user_target(user_id))
 
 
 def _require_other_operator(connection: Connection, email: EmailAddress) -> None:
-    if [one.email for one in connection.execute(_OPERATORS) if one.can_sign_in] == [email.text]:
+    if [row.email for row in connection.execute(_LOCK_OPERATORS) if row.can_sign_in] == [
+        email.text
+    ]:
         raise NotAllowedNow(
             _("You are the only operator. First make somebody else one, under Operations, People.")
         )
 
 
-def _find(connection: Connection, email: EmailAddress) -> int:
-    user_id: int | None = connection.scalar(_FIND, {"email": email.text})
+def _lock_user_id(connection: Connection, email: EmailAddress) -> int:
+    user_id: int | None = connection.scalar(_LOCK_USER, {"email": email.text})
     if user_id is None:
         raise NotFound(f"there is no account for {email.text}; see `ppcfetch user list`")
     return user_id

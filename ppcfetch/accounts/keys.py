@@ -1,4 +1,7 @@
-"""API keys: secrets with which programs act for a person."""
+"""API keys, with which API clients act on behalf of a user.
+
+A key is shown once, when it is created. The database stores only its hash and first characters.
+"""
 
 from collections.abc import Sequence
 from contextlib import suppress
@@ -15,24 +18,25 @@ from ppcfetch.infrastructure.database.places import count_alone
 from ppcfetch.words import _
 
 START = "ppcfetch_"
-"""Lets people and scanners recognise a key that leaked."""
+"""Every key begins with this, so that people and secret scanners can recognise a leaked key."""
 PREFIX_LENGTH = len(START) + 4
 MAX_KEYS = 20
-"""Keys that a person may have."""
+"""The maximum number of keys per user."""
 MAX_NAME_LENGTH = 60
 
-_ADD = text("""
+_INSERT_KEY = text("""
 INSERT INTO api_keys (user_id, name, prefix, key_hash, may_request)
 SELECT :user, :name, :prefix, :key_hash, :may_request
 WHERE (SELECT count(*) FROM api_keys WHERE user_id = :user) < :most
 """)
 
-_LIST = text("""
+_SELECT_KEYS = text("""
 SELECT id, name, prefix, may_request, created_at, used_at FROM api_keys
 WHERE user_id = :user ORDER BY id DESC
 """)
 
-_OWNER = text("""
+# `is_outdated` means that `used_at` needs an update, which happens at most once a minute.
+_SELECT_OWNER = text("""
 SELECT api_keys.id, api_keys.may_request, users.id AS user_id, users.email, users.operator,
     users.colleague,
     used_at IS NULL OR used_at < clock_timestamp() - interval '1 minute' AS is_outdated
@@ -40,14 +44,14 @@ FROM api_keys JOIN users ON users.id = api_keys.user_id
 WHERE key_hash = :key_hash AND disabled_at IS NULL
 """)
 
-_USED = text("UPDATE api_keys SET used_at = clock_timestamp() WHERE id = :id")
+_SET_USED_AT = text("UPDATE api_keys SET used_at = clock_timestamp() WHERE id = :id")
 
-_REMOVE = text("DELETE FROM api_keys WHERE id = :id AND user_id = :user")
+_DELETE_KEY = text("DELETE FROM api_keys WHERE id = :id AND user_id = :user")
 
 
 @dataclass(frozen=True, slots=True)
 class KeyInfo:
-    """A key as its owner sees it later."""
+    """A key as listed for its owner. `prefix` is its first characters; the secret is omitted."""
 
     id: int
     name: str
@@ -55,34 +59,34 @@ class KeyInfo:
     may_request: bool
     created_at: datetime
     used_at: datetime | None
-    """To the minute."""
+    """When the key was last used, accurate to a minute; None if never."""
 
 
 @dataclass(frozen=True, slots=True)
 class KeyOwner:
-    """What a key allows, and who is responsible."""
+    """The result of authenticating with a key: its user and its permission."""
 
     key_id: int
     user: User
     may_request: bool
-    """Whether it may request checks, and not only read."""
+    """Whether the key may request checks (updates of a domain's ads). If not, it is read-only."""
 
 
 class ApiKeys:
-    """API keys in PostgreSQL; reads go to an engine that may be unable to write."""
+    """API keys in PostgreSQL. The `reading` engine may be read-only."""
 
     def __init__(self, reading: Engine, writing: Engine) -> None:
         self._reading = reading
         self._writing = writing
 
     def create(self, user_id: int, name: str, *, may_request: bool) -> str:
-        """Return a new key, which nobody can read again. Raises: NotAllowedNow."""
+        """Create and return a key. Raises: NotAllowedNow for a bad name or too many keys."""
         name = " ".join(name.split())
         if not name or len(name) > MAX_NAME_LENGTH or not name.isprintable():
-            sentence = _("Give the key a name with at most {} characters.")
-            raise NotAllowedNow(sentence.format(MAX_NAME_LENGTH))
+            message = _("Give the key a name with at most {} characters.")
+            raise NotAllowedNow(message.format(MAX_NAME_LENGTH))
         key = START + new_token()
-        values = {
+        parameters = {
             "user": user_id,
             "name": name,
             "prefix": key[:PREFIX_LENGTH],
@@ -92,33 +96,33 @@ class ApiKeys:
         }
         with translated(), self._writing.begin() as connection:
             count_alone(connection, user_id)
-            if not connection.execute(_ADD, values).rowcount:
-                sentence = _("You have {} keys, the maximum. Delete one that you no longer use.")
-                raise NotAllowedNow(sentence.format(MAX_KEYS))
+            if not connection.execute(_INSERT_KEY, parameters).rowcount:
+                message = _("You have {} keys, the maximum. Delete one that you no longer use.")
+                raise NotAllowedNow(message.format(MAX_KEYS))
         return key
 
     def of(self, user_id: int) -> Sequence[KeyInfo]:
-        """Return a person's keys, newest first."""
+        """Return a user's keys, newest first."""
         with translated(), self._reading.begin() as connection:
-            return [KeyInfo(*row) for row in connection.execute(_LIST, {"user": user_id})]
+            return [KeyInfo(*row) for row in connection.execute(_SELECT_KEYS, {"user": user_id})]
 
     def owner(self, key: str) -> KeyOwner | None:
-        """Return whose key this is, and note when it was used; None if it is not valid."""
+        """Authenticate a key and record its use. Return None if the key is not valid."""
         with translated(), self._reading.begin() as connection:
-            row = connection.execute(_OWNER, {"key_hash": token_hash(key)}).one_or_none()
+            row = connection.execute(_SELECT_OWNER, {"key_hash": token_hash(key)}).one_or_none()
         if row is None:
             return None
         if row.is_outdated:
-            self._note_use(row.id)
+            self._record_use(row.id)
         user = User(row.user_id, row.email, row.operator, row.colleague)
         return KeyOwner(row.id, user, row.may_request)
 
     def remove(self, key_id: int, user_id: int) -> None:
-        """Delete a person's key, if it exists."""
+        """Delete a user's key, if it exists."""
         with translated(), self._writing.begin() as connection:
-            connection.execute(_REMOVE, {"id": key_id, "user": user_id})
+            connection.execute(_DELETE_KEY, {"id": key_id, "user": user_id})
 
-    def _note_use(self, key_id: int) -> None:
-        """Store when a key was used. While the database refuses writes, reading still works."""
+    def _record_use(self, key_id: int) -> None:
+        """Update `used_at`, ignoring failure so that keys work while writes are refused."""
         with suppress(DatabaseUnavailable), translated(), self._writing.begin() as connection:
-            connection.execute(_USED, {"id": key_id})
+            connection.execute(_SET_USED_AT, {"id": key_id})

@@ -1,4 +1,4 @@
-"""Links that let a person set a password once: within an hour, or a week if invited."""
+"""Single-use links for setting a password, valid for an hour, or a week for an invitation."""
 
 from datetime import timedelta
 
@@ -13,23 +13,23 @@ from ppcfetch.words import _
 LIFE = timedelta(hours=1)
 INVITATION_LIFE = timedelta(days=7)
 
-# Also removes what has expired, so that nobody has to clean up.
-_FORGET = text("""
+# Also deletes all users' expired links, so that no separate clean-up is needed.
+_DELETE_OLD_LINKS = text("""
 DELETE FROM password_links WHERE (user_id = :user AND :replace) OR expires_at <= clock_timestamp()
 """)
 
-_ADD = text("""
+_INSERT_LINK = text("""
 INSERT INTO password_links (token_hash, user_id, expires_at)
 VALUES (:token_hash, :user, clock_timestamp() + CAST(:life AS interval))
 """)
 
-_OWNER = text("""
+_SELECT_OWNER = text("""
 SELECT users.id, users.email, users.operator, users.colleague
 FROM password_links JOIN users ON users.id = password_links.user_id
 WHERE token_hash = :token_hash AND expires_at > clock_timestamp() AND disabled_at IS NULL
 """)
 
-_USE = text("""
+_CONSUME_LINK = text("""
 DELETE FROM password_links WHERE token_hash = :token_hash AND expires_at > clock_timestamp()
 RETURNING user_id
 """)
@@ -40,29 +40,29 @@ class LinkExpired(NotAllowedNow):
 
 
 def invitation_life(account: Account) -> timedelta:
-    """Return how long an operator's link lasts: a week only if the account was never used."""
+    """Return an invitation link's lifetime: a week only if the account never had a password."""
     return INVITATION_LIFE if account.is_unused else LIFE
 
 
 class PasswordLinks:
-    """Links in PostgreSQL. The engine needs to be allowed to write."""
+    """Password links in PostgreSQL. The engine needs write access."""
 
     def __init__(self, engine: Engine) -> None:
         self._engine = engine
 
     def create(self, user_id: int, *, replace: bool = True, life: timedelta = LIFE) -> str:
-        """Return the secret part of a new link. With `replace`, earlier ones stop working."""
+        """Create a link and return its token. `replace` revokes the user's earlier links."""
         token = new_token()
-        values = {"user": user_id, "token_hash": token_hash(token), "life": life}
+        parameters = {"user": user_id, "token_hash": token_hash(token), "life": life}
         with translated(), self._engine.begin() as connection:
-            connection.execute(_FORGET, {**values, "replace": replace})
-            connection.execute(_ADD, values)
+            connection.execute(_DELETE_OLD_LINKS, {**parameters, "replace": replace})
+            connection.execute(_INSERT_LINK, parameters)
         return token
 
     def owner(self, token: str) -> User:
-        """Return whose password a link sets. Raises: LinkExpired."""
+        """Return the user whose password a link sets. Raises: LinkExpired."""
         with translated(), self._engine.connect() as connection:
-            row = connection.execute(_OWNER, {"token_hash": token_hash(token)}).one_or_none()
+            row = connection.execute(_SELECT_OWNER, {"token_hash": token_hash(token)}).one_or_none()
         if row is None:
             raise LinkExpired(_("This link has expired or was used already."))
         return User(row.id, row.email, row.operator, row.colleague)
@@ -70,8 +70,8 @@ class PasswordLinks:
     def set_password(self, token: str, password_hash: str) -> None:
         """Use up a link, store a new hash and end all sessions. Raises: LinkExpired."""
         with translated(), self._engine.begin() as connection:
-            user = connection.scalar(_USE, {"token_hash": token_hash(token)})
-            if user is None:
+            user_id = connection.scalar(_CONSUME_LINK, {"token_hash": token_hash(token)})
+            if user_id is None:
                 raise LinkExpired(_("This link has expired or was used already."))
-            connection.execute(SET_PASSWORD, {"id": user, "password_hash": password_hash})
-            connection.execute(SIGN_OUT, {"id": user})
+            connection.execute(SET_PASSWORD, {"id": user_id, "password_hash": password_hash})
+            connection.execute(SIGN_OUT, {"id": user_id})

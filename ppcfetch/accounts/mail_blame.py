@@ -1,6 +1,7 @@
-"""Whether a mail has failed because of its recipient, or because of the site's mail server.
+"""Decide whether an e-mail failed because of its recipient or because of our mail server.
 
-Only the second raises an alarm. If a refusal does not say which it is, other people's mail decides.
+Only a failing server raises an alarm for operators. An ambiguous refusal is blamed on the recipient
+if the server has accepted another e-mail since the refused one was queued.
 """
 
 from datetime import datetime
@@ -10,12 +11,12 @@ from sqlalchemy import Connection, text
 from ppcfetch.errors import MessageNotSent, MessageRefused
 from ppcfetch.infrastructure.mail import MailboxUnavailable, UnexplainedRefusal
 
-_NOTE_SENT = text("""
+_RECORD_SENT = text("""
 INSERT INTO facts (name, value) VALUES ('account mail sent', CAST(now() AS text))
 ON CONFLICT (name) DO UPDATE SET value = excluded.value
 """)
 
-# Mail counts for a day only, because the server may have refused everything since.
+# A successful e-mail counts for a day only, because the server may have refused everything since.
 _IS_OTHER_MAIL_GOING_OUT = text("""
 SELECT greatest(
     (SELECT CAST(value AS timestamptz) FROM facts WHERE name = 'account mail sent'),
@@ -26,13 +27,13 @@ SELECT greatest(
 
 def note_account_mail_sent(connection: Connection) -> None:
     """Store that the mail server has just accepted a mail about an account."""
-    connection.execute(_NOTE_SENT)
+    connection.execute(_RECORD_SENT)
 
 
 def is_recipients_fault(
     connection: Connection, failure: MessageNotSent | MessageRefused, queued_at: datetime
 ) -> bool:
-    """Return whether the failure of a mail, queued at this time, concerns only its address."""
+    """Return whether a failure to send affects only this recipient's address."""
     if isinstance(failure, UnexplainedRefusal):
         return bool(connection.scalar(_IS_OTHER_MAIL_GOING_OUT, {"queued_at": queued_at}))
     return isinstance(failure, (MessageRefused, MailboxUnavailable))

@@ -1,4 +1,4 @@
-"""Everything that is stored about a person, for themselves to read."""
+"""Export everything that is stored about a user, for the download on their account page."""
 
 from collections.abc import Mapping
 from typing import Any
@@ -18,7 +18,7 @@ SECRET = (
     "feed",
     "recovery_hashes",
 )
-"""Left out: hashes and tokens are of no use to people, and of much to thieves."""
+"""These columns are omitted: hashes and tokens are useless to the user, but valuable to thieves."""
 
 TABLES = {
     "account": "SELECT * FROM users WHERE id = :user",
@@ -50,15 +50,15 @@ TABLES = {
         WHERE user_id = :user ORDER BY fetches.id
     """,
 }
-"""Each part of the answer, and where it is. A test compares them with the tables."""
+"""The query for each section of the export. A test compares these with the database's tables."""
 
 
 def read_own_data(engine: Engine, user_id: int) -> Mapping[str, Any]:
-    """Return what is stored about a person, by subject."""
-    found: dict[str, Any] = {}
+    """Return the user's rows as JSON objects, by section of the export."""
+    rows_by_section: dict[str, Any] = {}
     with translated(), engine.connect() as connection:
-        for name, rows in TABLES.items():
-            as_json = text(f"SELECT to_jsonb(found) - CAST(:secret AS text[]) FROM ({rows}) found")  # noqa: S608 - our own names
-            values = {"user": user_id, "secret": list(SECRET)}
-            found[name] = list(connection.scalars(as_json, values))
-    return found
+        for section, query in TABLES.items():
+            as_json = text(f"SELECT to_jsonb(found) - CAST(:secret AS text[]) FROM ({query}) found")  # noqa: S608 - our own names
+            parameters = {"user": user_id, "secret": list(SECRET)}
+            rows_by_section[section] = list(connection.scalars(as_json, parameters))
+    return rows_by_section

@@ -1,4 +1,4 @@
-"""Passwords: checked before they are accepted, and stored as argon2id hashes.
+"""Validate new passwords, and hash and verify passwords with argon2id.
 
 The parameters and rules follow the OWASP Password Storage Cheat Sheet and ASVS 5.0 (6.2, 11.4.2):
 argon2id with 19 MiB, two passes and one lane; any characters, no composition rules, no truncation.
@@ -25,42 +25,42 @@ PASSES = 2
 LANES = 1
 
 UNCONFIRMED = "unconfirmed"
-"""In place of a hash, until somebody who registered by mail has chosen a password."""
+"""Stored instead of a hash until a user who registered by e-mail has chosen a password."""
 INVITED = "invited"
-"""Likewise for an account that an operator created. Such an account never expires."""
+"""Stored instead of a hash until a user whom an operator invited has chosen a password."""
 NO_PASSWORD = frozenset({UNCONFIRMED, INVITED})
 
 AT_ONCE = 2
 """Concurrent hashes per process. Each uses 19 MiB, so this limits what an attack can cost."""
 
-_PATIENCE = timedelta(seconds=5)
+_SLOT_TIMEOUT = timedelta(seconds=5)
 
 COMMON_WORDS = Path(__file__).with_name("common_words.txt").read_text("utf-8").split()
-"""What the most common leaked passwords of twelve characters and more are made of."""
+"""The words that make up the most common leaked passwords of twelve or more characters."""
 _LOOKALIKES = str.maketrans("@4301$5!7", "aaeoissit")
-_ENDS = re.compile(r"^[\W\d_]+|[\W\d_]+$")
-_MIN_DIFFERENT = 5
+_OUTER_NON_LETTERS_PATTERN = re.compile(r"^[\W\d_]+|[\W\d_]+$")
+_MIN_DISTINCT_CHARS = 5
 _MIN_GUESSES, _MIN_GUESSES_WITHOUT_LETTERS = 10**5, 10**8
-_ESTIMATED = 24
-"""Characters that zxcvbn sees: its time grows steeply with more."""
-_ESTIMATING = Lock()
-_ROWS = ("0123456789" * 3, "9876543210" * 3, "abcdefghijklmnopqrstuvwxyz" * 2)
+_MAX_ZXCVBN_LENGTH = 24
+"""The strength estimator zxcvbn gets only this many characters: its run time grows steeply."""
+_ZXCVBN_LOCK = Lock()
+_SEQUENCES = ("0123456789" * 3, "9876543210" * 3, "abcdefghijklmnopqrstuvwxyz" * 2)
 
 
 class Passwords:
-    """Hashes and verifies passwords, a few at a time; other callers wait for up to `patience`.
+    """Hashes and verifies passwords, with at most `at_once` hashes running concurrently.
 
-    Raises: NotAllowedNow from `hash` and `verify` if the wait was too long.
+    Raises: NotAllowedNow from `hash` and `verify` if no slot becomes free within `patience`.
     """
 
-    def __init__(self, *, at_once: int = AT_ONCE, patience: timedelta = _PATIENCE) -> None:
+    def __init__(self, *, at_once: int = AT_ONCE, patience: timedelta = _SLOT_TIMEOUT) -> None:
         self._hasher = _new_hasher()
-        self._seats = BoundedSemaphore(at_once)
-        self._patience = patience
-        self._unused = _unused_hash()
+        self._slots = BoundedSemaphore(at_once)
+        self._timeout = patience
+        self._dummy_hash = _make_dummy_hash()
 
     def check(self, password: str, *, email: str) -> None:
-        """Accept a new password for this address. Raises: NotAllowedNow with the reason."""
+        """Validate a user's new password. Raises: NotAllowedNow with the reason."""
         if len(password) < MIN_PASSWORD_LENGTH:
             raise NotAllowedNow(
                 _("A password needs at least {} characters.").format(MIN_PASSWORD_LENGTH)
@@ -80,13 +80,13 @@ class Passwords:
             return self._hasher.hash(password)
 
     def verify(self, password_hash: str | None, password: str) -> bool:
-        """Return whether the password is right. Without a hash it takes as long and is wrong."""
-        # A longer one cannot be right, because it would not have been accepted.
-        given = password[: MAX_PASSWORD_LENGTH + 1]
+        """Return whether the password matches. With no hash, return False just as slowly."""
+        # Truncating is safe: `check` never accepts an overlong password, so none can match.
+        candidate = password[: MAX_PASSWORD_LENGTH + 1]
         password_hash = None if password_hash in NO_PASSWORD else password_hash
         with self._seat():
             try:
-                self._hasher.verify(password_hash or self._unused, given)
+                self._hasher.verify(password_hash or self._dummy_hash, candidate)
             except (VerificationError, InvalidHashError):
                 return False
         return password_hash is not None
@@ -100,14 +100,15 @@ class Passwords:
 
     @contextmanager
     def _seat(self) -> Iterator[None]:
-        if not self._seats.acquire(timeout=self._patience.total_seconds()):
+        """Hold one of the hashing slots for the duration of the block."""
+        if not self._slots.acquire(timeout=self._timeout.total_seconds()):
             raise NotAllowedNow(
                 _("Too many people are signing in right now. Please try again in a moment.")
             )
         try:
             yield
         finally:
-            self._seats.release()
+            self._slots.release()
 
 
 def _new_hasher() -> PasswordHasher:
@@ -115,7 +116,7 @@ def _new_hasher() -> PasswordHasher:
 
 
 @cache
-def _unused_hash() -> str:
+def _make_dummy_hash() -> str:
     """Return the hash to verify if there is no account, so that the duration reveals nothing."""
     return _new_hasher().hash("a password that no account has")
 
@@ -125,36 +126,38 @@ def is_common(password: str) -> bool:
 
     That is: common words in any case or spelled with look-alikes, with any digits and symbols
     around them; fewer than five different characters; the digits or the alphabet in order.
-    zxcvbn knows further leaked passwords, and the dates and patterns in those without letters.
+    zxcvbn detects further leaked passwords, and dates and patterns in passwords without letters.
     """
-    plain = password.casefold()
-    if len(set(plain)) < _MIN_DIFFERENT:
+    lowered = password.casefold()
+    if len(set(lowered)) < _MIN_DISTINCT_CHARS:
         return True
-    if any(plain in row for row in _ROWS):
+    if any(lowered in sequence for sequence in _SEQUENCES):
         return True
-    if not any(map(str.isalpha, plain)):
-        return _guesses(password) < _MIN_GUESSES_WITHOUT_LETTERS
+    if not any(map(str.isalpha, lowered)):
+        return _estimate_guesses(password) < _MIN_GUESSES_WITHOUT_LETTERS
     # Digits at the ends are numbers, not look-alikes of letters.
-    core = _ENDS.sub("", plain)
-    is_known = any(_is_known(each) for each in (plain, core.translate(_LOOKALIKES)))
-    return is_known or (len(password) <= _ESTIMATED and _guesses(password) < _MIN_GUESSES)
+    core = _OUTER_NON_LETTERS_PATTERN.sub("", lowered)
+    is_listed = any(_is_common_words(form) for form in (lowered, core.translate(_LOOKALIKES)))
+    return is_listed or (
+        len(password) <= _MAX_ZXCVBN_LENGTH and _estimate_guesses(password) < _MIN_GUESSES
+    )
 
 
-def _guesses(password: str) -> float:
+def _estimate_guesses(password: str) -> float:
     from zxcvbn import zxcvbn  # noqa: PLC0415 - its dictionaries are large, and seldom needed
 
-    with _ESTIMATING:
-        return float(zxcvbn(password[:_ESTIMATED])["guesses"])
+    with _ZXCVBN_LOCK:
+        return float(zxcvbn(password[:_MAX_ZXCVBN_LENGTH])["guesses"])
 
 
-def _is_known(text: str) -> bool:
-    """Return whether the letters of a text are common words, one after the other.
+def _is_common_words(text: str) -> bool:
+    """Return whether the letters of `text` are a concatenation of `COMMON_WORDS`.
 
-    A pattern would try every way to divide them, and there can be billions.
+    This tracks the offsets at which a word can end. A regex could try billions of splits.
     """
     letters = "".join(char for char in text if char.isalpha())
-    ends = {0}
-    for place in range(len(letters)):
-        if place in ends:
-            ends |= {place + len(w) for w in COMMON_WORDS if letters.startswith(w, place)}
-    return len(letters) in ends
+    word_ends = {0}
+    for start in range(len(letters)):
+        if start in word_ends:
+            word_ends |= {start + len(w) for w in COMMON_WORDS if letters.startswith(w, start)}
+    return len(letters) in word_ends

@@ -1,4 +1,4 @@
-"""Who may create an account without an operator."""
+"""The setting that decides who may create an account without an invitation."""
 
 import re
 import unicodedata
@@ -10,25 +10,25 @@ from ppcfetch.infrastructure.mail import ascii_domain
 if TYPE_CHECKING:  # The settings need this module, and must not load the database's libraries.
     from ppcfetch.accounts.users import EmailAddress
 
-_DOMAIN = re.compile(r"@[a-z0-9-]+(?:\.[a-z0-9-]+)+")
+_DOMAIN_PATTERN = re.compile(r"@[a-z0-9-]+(?:\.[a-z0-9-]+)+")
 
 
 @dataclass(frozen=True, slots=True)
 class Registration:
-    """The rule of an installation: anyone, nobody, or those with an address at some domains."""
+    """Who may register: anyone, nobody, or only e-mail addresses at certain domains."""
 
     is_open: bool = True
-    """Whether the site has a form for it."""
+    """Whether the site offers a registration form."""
     domains: tuple[str, ...] = ()
-    """Where the address must be, each with its @; empty: anywhere."""
+    """The allowed domains, such as `@agency.example`. If empty, every domain is allowed."""
 
     @classmethod
     def parse(cls, written: str) -> "Registration":
-        """Read `open`, `closed`, or domains such as `@agency.example`. Raises: ValueError."""
+        """Parse `open`, `closed`, or domains such as `@agency.example`. Raises: ValueError."""
         if written in {"open", "closed"}:
             return cls(is_open=written == "open")
         domains = tuple(written.lower().replace(",", " ").split())
-        if not domains or not all(map(_DOMAIN.fullmatch, map(_canonical, domains))):
+        if not domains or not all(map(_DOMAIN_PATTERN.fullmatch, map(_canonical, domains))):
             raise ValueError("must be open, closed, or domains such as @agency.example")
         return cls(domains=domains)
 

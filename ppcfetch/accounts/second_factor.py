@@ -1,9 +1,10 @@
-"""The second factor: codes from an authenticator app (TOTP, RFC 6238), and recovery codes.
+"""Two-factor authentication with an authenticator app (TOTP, RFC 6238) or recovery codes.
 
-A code of the previous, current or next 30 seconds is accepted, but only if it is newer than the
-last accepted code. Wrong codes are counted by account, in the database, so that neither another
-network nor a restart gives more guesses. Recovery codes are too long to guess and work during a
-lock, so that somebody who knows the password cannot lock the owner out.
+A code for the previous, current or next 30-second time step is accepted, but only if it is newer
+than the last accepted code. Repeated wrong codes cause a temporary lockout. They are counted per
+account in the database, so neither another IP address nor a restart gives more guesses. Recovery
+codes are too long to guess and work during a lockout, so an attacker who knows the password cannot
+keep the owner out.
 """
 
 import re
@@ -26,113 +27,115 @@ from ppcfetch.infrastructure.audit import Action, OperatorAction, note
 from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.words import _, duration
 
-_RECOVERY_CODES = 10
-_FREE_GUESSES = 5
-_FIRST_LOCK, _LONGEST_LOCK = timedelta(minutes=1), timedelta(days=1)
-_WRONG = _("That code is wrong or was used already. Try the next one that your app shows.")
-_WRONG_AT_FIRST = _(
+_RECOVERY_CODE_COUNT = 10
+_LOCKOUT_THRESHOLD = 5
+_MIN_LOCKOUT, _MAX_LOCKOUT = timedelta(minutes=1), timedelta(days=1)
+_WRONG_CODE = _("That code is wrong or was used already. Try the next one that your app shows.")
+_WRONG_SETUP_CODE = _(
     "That code is wrong. Check that your app has the key on this page and that your phone has the"
     " right time, and try the next code."
 )
-_LOCKED = _("Too many wrong codes. Try again in {}, or use a recovery code.")
+_LOCKED_OUT = _("Too many wrong codes. Try again in {}, or use a recovery code.")
 
-_NOW = text("SELECT clock_timestamp()")
-_ADD = text("""
+_SELECT_NOW = text("SELECT clock_timestamp()")
+_INSERT_FACTOR = text("""
 INSERT INTO second_factors (user_id, secret, last_step, recovery_hashes)
 VALUES (:user, :secret, :step, :hashes) ON CONFLICT DO NOTHING
 """)
-_LOCK = text("""
+_LOCK_FACTOR = text("""
 SELECT *, clock_timestamp() AS now FROM second_factors WHERE user_id = :user FOR UPDATE
 """)
-_ACCEPT = text("""
+_RECORD_SUCCESS = text("""
 UPDATE second_factors
 SET last_step = :step, recovery_hashes = array_remove(recovery_hashes, :hash),
     failures = 0, locked_until = NULL
 WHERE user_id = :user
 """)
-_REJECT = text("""
+_RECORD_FAILURE = text("""
 UPDATE second_factors SET failures = failures + 1, locked_until = :until WHERE user_id = :user
 """)
-_RENEW = text("UPDATE second_factors SET recovery_hashes = :hashes WHERE user_id = :user")
-# Without a second factor, a session that gave only the password would count as signed in.
-_REMOVE = text("""
+_RENEW_CODES = text("UPDATE second_factors SET recovery_hashes = :hashes WHERE user_id = :user")
+# Also ends password-only sessions, which would count as signed in once the factor is gone.
+_DELETE_FACTOR = text("""
 WITH waiting AS (DELETE FROM sessions WHERE user_id = :user AND NOT with_code)
 DELETE FROM second_factors WHERE user_id = :user
 """)
-_CODES_LEFT = text("SELECT cardinality(recovery_hashes) FROM second_factors WHERE user_id = :user")
+_COUNT_CODES = text("SELECT cardinality(recovery_hashes) FROM second_factors WHERE user_id = :user")
 
 _IS_REQUIRED = text("SELECT EXISTS (SELECT FROM facts WHERE name = 'second factor required')")
-_REQUIRE = text("""
+_ADD_REQUIREMENT = text("""
 INSERT INTO facts (name, value) VALUES ('second factor required', '') ON CONFLICT DO NOTHING
 """)
-_WAIVE = text("DELETE FROM facts WHERE name = 'second factor required'")
+_DELETE_REQUIREMENT = text("DELETE FROM facts WHERE name = 'second factor required'")
 
 
 class CodeKind(StrEnum):
-    """What somebody gave as the second factor, in the words of the audit log."""
+    """The kind of code that a user entered. The values appear in the audit log."""
 
     APP = "authenticator code"
     RECOVERY = "recovery code"
 
 
 class SecondFactors:
-    """Second factors in PostgreSQL. The engine needs the rights of the site."""
+    """Second factors in PostgreSQL. The engine needs the website's database privileges."""
 
     def __init__(self, engine: Engine) -> None:
         self._engine = engine
 
     def add(self, user_id: int, secret: str, code: str) -> Sequence[str]:
-        """Store a secret if the code fits it, and return recovery codes. Raises: NotAllowedNow."""
+        """Store a TOTP secret if `code` matches; return recovery codes. Raises: NotAllowedNow."""
         codes, hashes = _new_recovery_codes()
         with translated(), self._engine.begin() as connection:
-            step = _step_of(secret, _plain(code), connection.execute(_NOW).scalar_one())
+            step = _time_step(
+                secret, _normalise(code), connection.execute(_SELECT_NOW).scalar_one()
+            )
             if step is None:
-                raise NotAllowedNow(_WRONG_AT_FIRST)
-            values = {"user": user_id, "secret": secret, "step": step, "hashes": hashes}
-            if not connection.execute(_ADD, values).rowcount:
+                raise NotAllowedNow(_WRONG_SETUP_CODE)
+            parameters = {"user": user_id, "secret": secret, "step": step, "hashes": hashes}
+            if not connection.execute(_INSERT_FACTOR, parameters).rowcount:
                 raise NotAllowedNow(_("You already have a second factor."))
             note_own(connection, user_id, Action.ADD_SECOND_FACTOR)
         return codes
 
     def use_code(self, user_id: int, code: str) -> CodeKind:
-        """Use up a code of either kind. Raises: NotAllowedNow if it is not accepted."""
-        plain = _plain(code)
+        """Verify and consume an app or recovery code. Raises: NotAllowedNow if rejected."""
+        normalised = _normalise(code)
         with translated(), self._engine.begin() as connection:
-            factor = connection.execute(_LOCK, {"user": user_id}).one_or_none()
+            factor = connection.execute(_LOCK_FACTOR, {"user": user_id}).one_or_none()
             if factor is None:
                 raise NotAllowedNow(_("This account has no second factor."))
-            values = {"user": user_id, "hash": token_hash(plain)}
-            if values["hash"] in factor.recovery_hashes:
-                connection.execute(_ACCEPT, values | {"step": factor.last_step})
+            parameters = {"user": user_id, "hash": token_hash(normalised)}
+            if parameters["hash"] in factor.recovery_hashes:
+                connection.execute(_RECORD_SUCCESS, parameters | {"step": factor.last_step})
                 return CodeKind.RECOVERY
             if factor.locked_until and factor.locked_until > factor.now:
-                raise NotAllowedNow(_LOCKED.format(duration(factor.locked_until - factor.now)))
-            step = _step_of(factor.secret, plain, factor.now)
+                raise NotAllowedNow(_LOCKED_OUT.format(duration(factor.locked_until - factor.now)))
+            step = _time_step(factor.secret, normalised, factor.now)
             if step is not None and step > factor.last_step:
-                connection.execute(_ACCEPT, values | {"step": step})
+                connection.execute(_RECORD_SUCCESS, parameters | {"step": step})
                 return CodeKind.APP
-            reason = _reject(connection, factor)
+            reason = _record_failure(connection, factor)
         raise NotAllowedNow(reason)  # after the commit, so that the failure counts
 
     def renew_recovery_codes(self, user_id: int) -> Sequence[str]:
         """Replace all recovery codes, and return the new ones."""
         codes, hashes = _new_recovery_codes()
         with translated(), self._engine.begin() as connection:
-            connection.execute(_RENEW, {"user": user_id, "hashes": hashes})
+            connection.execute(_RENEW_CODES, {"user": user_id, "hashes": hashes})
             note_own(connection, user_id, Action.RENEW_RECOVERY_CODES)
         return codes
 
     def remove(self, user_id: int) -> None:
         """Turn a second factor off at its owner's request, and end the sessions that lack it."""
         with translated(), self._engine.begin() as connection:
-            connection.execute(_REMOVE, {"user": user_id})
+            connection.execute(_DELETE_FACTOR, {"user": user_id})
             note_own(connection, user_id, Action.REMOVE_SECOND_FACTOR)
 
     def recovery_codes_left(self, user_id: int) -> int | None:
         """Return the number of unused recovery codes; None without a second factor."""
         with translated(), self._engine.connect() as connection:
-            left: int | None = connection.scalar(_CODES_LEFT, {"user": user_id})
-        return left
+            code_count: int | None = connection.scalar(_COUNT_CODES, {"user": user_id})
+        return code_count
 
     def is_required(self) -> bool:
         """Return whether everybody must have a second factor."""
@@ -143,32 +146,36 @@ class SecondFactors:
         """Require a second factor of everybody, or stop doing so, as the action says."""
         is_required = action.action is Action.REQUIRE_SECOND_FACTOR
         with translated(), self._engine.begin() as connection:
-            connection.execute(_REQUIRE if is_required else _WAIVE)
+            connection.execute(_ADD_REQUIREMENT if is_required else _DELETE_REQUIREMENT)
             note(connection, action, "everybody")
 
 
-def _reject(connection: Connection, factor: Row[Any]) -> str:
-    """Count a wrong code, and return what its sender reads. Each lock is twice the last one."""
-    beyond = factor.failures + 1 - _FREE_GUESSES
-    lock = min(_FIRST_LOCK * 2 ** min(beyond, 20), _LONGEST_LOCK) if beyond >= 0 else None
-    connection.execute(_REJECT, {"user": factor.user_id, "until": lock and factor.now + lock})
+def _record_failure(connection: Connection, factor: Row[Any]) -> str:
+    """Count a wrong code and return the error message. Each lockout is twice the previous one."""
+    doublings = factor.failures + 1 - _LOCKOUT_THRESHOLD
+    lockout = min(_MIN_LOCKOUT * 2 ** min(doublings, 20), _MAX_LOCKOUT) if doublings >= 0 else None
+    connection.execute(
+        _RECORD_FAILURE, {"user": factor.user_id, "until": lockout and factor.now + lockout}
+    )
     note_own(connection, factor.user_id, Action.FAILED_SIGN_IN, "wrong code")
-    return _LOCKED.format(duration(lock)) if lock else _WRONG
+    return _LOCKED_OUT.format(duration(lockout)) if lockout else _WRONG_CODE
 
 
-def _step_of(secret: str, code: str, now: datetime) -> int | None:
-    """Return the time step that a code belongs to, if that is close enough to now."""
+def _time_step(secret: str, code: str, now: datetime) -> int | None:
+    """Return the TOTP time step that a code matches; None unless within one step of `now`."""
     with suppress(OTPVerificationError):
         return TOTP(secret).verify_and_get_timecode(code, for_time=now, valid_window=1)
     return None
 
 
-def _plain(code: str) -> str:
+def _normalise(code: str) -> str:
     """Return a code without the spaces and hyphens that apps and people put into it."""
     return re.sub(r"[\W_]", "", code).lower()
 
 
 def _new_recovery_codes() -> tuple[list[str], list[bytes]]:
     """Return codes of 80 random bits each, in groups of four characters, and their hashes."""
-    plain = [b32encode(secrets.token_bytes(10)).decode().lower() for _n in range(_RECOVERY_CODES)]
-    return ["-".join(re.findall("....", code)) for code in plain], list(map(token_hash, plain))
+    codes = [
+        b32encode(secrets.token_bytes(10)).decode().lower() for _n in range(_RECOVERY_CODE_COUNT)
+    ]
+    return ["-".join(re.findall("....", code)) for code in codes], list(map(token_hash, codes))

@@ -1,9 +1,7 @@
-"""Sessions: a random token that only the browser has. The database stores its hash.
+"""Sign-in sessions. The browser holds a random token, and the database stores its hash.
 
-Each request decides anew whether a session counts, so a second factor that is added or required
-also applies to sessions that began earlier.
-
-A signed cookie would need no row, but could not be revoked.
+A session is validated on every request, so adding or requiring a second factor also affects
+existing sessions. A signed cookie would need no database row, but could not be revoked.
 """
 
 from dataclasses import dataclass
@@ -18,12 +16,12 @@ from ppcfetch.infrastructure.audit import Action
 from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.infrastructure.database.reading import planned_once
 
-_BEGIN = text("""
+_INSERT_SESSION = text("""
 INSERT INTO sessions (token_hash, user_id, expires_at, with_code)
 VALUES (:token_hash, :user, clock_timestamp() + CAST(:length AS interval), :with_code)
 """)
 
-_USER_OF = planned_once("""
+_SELECT_SESSION = planned_once("""
 SELECT users.id, users.email, users.operator, users.colleague, users.time_zone, sessions.with_code,
     EXISTS (SELECT FROM second_factors WHERE user_id = users.id) AS has_factor,
     EXISTS (SELECT FROM facts WHERE name = 'second factor required') AS is_required
@@ -32,27 +30,28 @@ WHERE sessions.token_hash = :token_hash AND sessions.expires_at > clock_timestam
     AND users.disabled_at IS NULL
 """)
 
-_END = text("DELETE FROM sessions WHERE token_hash = :token_hash")
+_DELETE_SESSION = text("DELETE FROM sessions WHERE token_hash = :token_hash")
 
-_END_OTHERS = text("DELETE FROM sessions WHERE user_id = :user AND token_hash <> :keep")
+_DELETE_OTHERS = text("DELETE FROM sessions WHERE user_id = :user AND token_hash <> :keep")
 
-# Anybody can cause these entries, so their number is limited.
-_WRONG_PASSWORD = text("""
+# Anybody can cause these audit entries, so they are limited to one per account and hour.
+_AUDIT_WRONG_PASSWORD = text("""
 INSERT INTO audit (at, who, action, target, reason)
 SELECT clock_timestamp(), :target, :action, :target, :reason
 WHERE :exists AND NOT EXISTS (
     SELECT FROM audit WHERE target = :target AND reason = :reason AND at > now() - interval '1 hour'
 )
 """).bindparams(action=str(Action.FAILED_SIGN_IN), reason="wrong password (logged once an hour)")
-_WITHOUT_WAITING = text("SET LOCAL synchronous_commit = off")
+_SET_ASYNC_COMMIT = text("SET LOCAL synchronous_commit = off")
 
 
 @dataclass(frozen=True, slots=True)
 class Session:
-    """A session of somebody who gave the right password."""
+    """The session of a user who has entered the right password."""
 
     user: User
     with_code: bool
+    """The user has also entered a second-factor code in this session."""
     awaits_code: bool
     """The account has a second factor, and this session has not given it."""
     awaits_setup: bool
@@ -67,7 +66,7 @@ class Session:
 class Sessions:
     """Sessions in PostgreSQL. They end at a fixed age; using one does not extend it.
 
-    Looking one up uses the engine that cannot write.
+    Sessions are looked up through the read-only `reader` engine.
     """
 
     def __init__(self, reader: Engine, writer: Engine) -> None:
@@ -77,26 +76,28 @@ class Sessions:
     def begin(
         self, user_id: int, length: timedelta, *, with_code: bool = False, method: str | None = None
     ) -> str:
-        """Start a session and return its token. With a `method`, record it as a sign-in."""
+        """Start a session and return its token. If given, audit the sign-in's `method`."""
         token = new_token()
-        values = {"token_hash": token_hash(token), "user": user_id, "length": length}
+        parameters = {"token_hash": token_hash(token), "user": user_id, "length": length}
         with translated(), self._writer.begin() as connection:
-            connection.execute(_BEGIN, values | {"with_code": with_code})
+            connection.execute(_INSERT_SESSION, parameters | {"with_code": with_code})
             if method is not None:
                 note_own(connection, user_id, Action.SIGN_IN, method)
         return token
 
     def note_wrong_password(self, user_id: int | None) -> None:
-        """Record a failed sign-in. Without an account this takes as long, and stores nothing."""
-        values = {"target": user_target(user_id or 0), "exists": user_id is not None}
+        """Audit a failed sign-in. For an unknown user (None), take as long but store nothing."""
+        parameters = {"target": user_target(user_id or 0), "exists": user_id is not None}
         with translated(), self._writer.begin() as connection:
-            connection.execute(_WITHOUT_WAITING)
-            connection.execute(_WRONG_PASSWORD, values)
+            connection.execute(_SET_ASYNC_COMMIT)
+            connection.execute(_AUDIT_WRONG_PASSWORD, parameters)
 
     def find(self, token: str) -> Session | None:
         """Return a session, or None if it has expired or never existed."""
         with translated(), self._reader.connect() as connection:
-            row = connection.execute(_USER_OF, {"token_hash": token_hash(token)}).one_or_none()
+            row = connection.execute(
+                _SELECT_SESSION, {"token_hash": token_hash(token)}
+            ).one_or_none()
         if row is None:
             return None
         return Session(
@@ -114,9 +115,9 @@ class Sessions:
     def end(self, token: str) -> None:
         """End a session, if it exists."""
         with translated(), self._writer.begin() as connection:
-            connection.execute(_END, {"token_hash": token_hash(token)})
+            connection.execute(_DELETE_SESSION, {"token_hash": token_hash(token)})
 
     def end_others(self, user_id: int, keep: str) -> None:
-        """End all sessions of a user except one."""
+        """End all of a user's sessions except the one whose token is `keep`."""
         with translated(), self._writer.begin() as connection:
-            connection.execute(_END_OTHERS, {"user": user_id, "keep": token_hash(keep)})
+            connection.execute(_DELETE_OTHERS, {"user": user_id, "keep": token_hash(keep)})

@@ -1,4 +1,4 @@
-"""Invitations that could not be mailed. Each stays listed after its retries have ended."""
+"""Track invitations that could not be e-mailed, so operators see them even after retries end."""
 
 from collections.abc import Sequence
 from typing import Any
@@ -8,8 +8,8 @@ from sqlalchemy import Engine, Row, text
 from ppcfetch.accounts.passwords import NO_PASSWORD
 from ppcfetch.infrastructure.database.engine import translated
 
-_NOTE = text("UPDATE users SET invitation_error = :error WHERE id = :user")
-_READ = text("""
+_SET_INVITATION_ERROR = text("UPDATE users SET invitation_error = :error WHERE id = :user")
+_SELECT_UNDELIVERED = text("""
 SELECT id AS user_id, email, invitation_error AS error FROM users
 WHERE invitation_error IS NOT NULL AND password_hash = ANY(:unused) AND disabled_at IS NULL
 ORDER BY id DESC
@@ -17,12 +17,15 @@ ORDER BY id DESC
 
 
 def note_invitation(engine: Engine, user_id: int, error: str | None) -> None:
-    """Store why an invitation was not mailed, or with None that it has been handed over."""
+    """Store why an invitation could not be e-mailed. None clears the error after delivery."""
     with translated(), engine.begin() as connection:
-        connection.execute(_NOTE, {"user": user_id, "error": error})
+        connection.execute(_SET_INVITATION_ERROR, {"user": user_id, "error": error})
 
 
 def read_undelivered(engine: Engine) -> Sequence[Row[Any]]:
-    """Return the enabled, unused accounts whose invitation failed. It needs the site's rights."""
+    """Return the enabled accounts that have no password yet and whose invitation failed.
+
+    The engine needs the website's database privileges.
+    """
     with translated(), engine.connect() as connection:
-        return connection.execute(_READ, {"unused": [*NO_PASSWORD]}).all()
+        return connection.execute(_SELECT_UNDELIVERED, {"unused": [*NO_PASSWORD]}).all()

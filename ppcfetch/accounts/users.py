@@ -1,4 +1,4 @@
-"""Accounts: who can sign in, and the one rule for e-mail addresses."""
+"""Store and look up user accounts, and validate the e-mail addresses that identify them."""
 
 import re
 import unicodedata
@@ -15,9 +15,9 @@ from ppcfetch.infrastructure.mail import ascii_domain
 from ppcfetch.words import _
 
 MAX_EMAIL_LENGTH = 254
-_ADDRESS = re.compile(r"""[^\s@"<>(),:;\\]+@[^\s@."<>(),:;\\]+(?:\.[^\s@."<>(),:;\\]+)+""")
+_EMAIL_PATTERN = re.compile(r"""[^\s@"<>(),:;\\]+@[^\s@."<>(),:;\\]+(?:\.[^\s@."<>(),:;\\]+)+""")
 
-_ADD = text("""
+_INSERT_USER = text("""
 INSERT INTO users (email, password_hash, operator)
 SELECT :email, :password_hash, :operator
 WHERE NOT EXISTS (SELECT FROM users WHERE email = ANY(CAST(:spellings AS text[])))
@@ -25,7 +25,7 @@ ON CONFLICT (email) DO NOTHING
 RETURNING id, email, operator, colleague
 """)
 
-_BY_EMAIL = text("""
+_SELECT_BY_EMAIL = text("""
 SELECT id, email, operator, colleague, password_hash, disabled_at,
     (SELECT sender.email FROM users sender WHERE sender.id = users.invited_by) AS invited_by,
     EXISTS (SELECT FROM second_factors WHERE user_id = users.id) AS has_second_factor
@@ -39,7 +39,7 @@ SET_PASSWORD = text("""
 UPDATE users SET password_hash = :password_hash WHERE id = :id RETURNING id
 """)
 
-_HAS_OTHERS = text("SELECT EXISTS (SELECT FROM users WHERE id <> :id)")
+_HAS_OTHER_USERS = text("SELECT EXISTS (SELECT FROM users WHERE id <> :id)")
 
 SIGN_OUT = text("""
 WITH links AS (DELETE FROM password_links WHERE user_id = :id),
@@ -61,23 +61,23 @@ class EmailAddress:
 
     @classmethod
     def parse(cls, typed: str) -> "EmailAddress":
-        """Read what a person typed. Raises: NotAllowedNow if it is not an address."""
-        plain = typed.strip().lower()
-        # The length comes first: the pattern must never see a text of any size.
-        is_short = len(plain) <= MAX_EMAIL_LENGTH
-        if not (is_short and plain.isprintable() and _ADDRESS.fullmatch(plain)):
+        """Normalise and validate user input. Raises: NotAllowedNow if it is not an address."""
+        address = typed.strip().lower()
+        # Check the length first, so that the regex never runs on unbounded input.
+        is_short = len(address) <= MAX_EMAIL_LENGTH
+        if not (is_short and address.isprintable() and _EMAIL_PATTERN.fullmatch(address)):
             raise NotAllowedNow(_("That is not a valid e-mail address."))
-        return cls(plain)
+        return cls(address)
 
     @property
     def canonical(self) -> str:
-        """The same text for every spelling: browsers differ in whether they send Punycode."""
+        """The address with a Punycode domain, for comparing: browsers send either form."""
         local, at, domain = unicodedata.normalize("NFC", self.text).rpartition("@")
         return local + at + ascii_domain(domain)
 
     @property
     def spellings(self) -> list[str]:
-        """The forms in which this address may be stored."""
+        """The forms that may be stored: as entered, Punycode, and Unicode NFC and NFD."""
         local, at, domain = self.canonical.rpartition("@")
         with suppress(UnicodeError):
             domain = idna.decode(domain)
@@ -87,15 +87,15 @@ class EmailAddress:
 
 @dataclass(frozen=True, slots=True)
 class User:
-    """A person who can sign in. Operators may refresh, stop and retry anything."""
+    """A user. An `operator` is an administrator, who may refresh, stop and retry anything."""
 
     id: int
     email: str
     operator: bool = False
     colleague: bool = False
-    """Like operators, colleagues edit the lists that are open to the team."""
+    """Whether the user may edit the team's shared domain lists, as operators can."""
     time_zone: str = field(default="UTC", compare=False)
-    """An IANA name. Only the user of a session has the account's own."""
+    """An IANA name. It is loaded only for a session's user; elsewhere it is the default."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -116,7 +116,7 @@ class Account:
 
 
 class Users:
-    """Accounts in PostgreSQL. The engine needs to be allowed to write and to read hashes."""
+    """Accounts in PostgreSQL. The engine needs write access and access to password hashes."""
 
     def __init__(self, engine: Engine) -> None:
         self._engine = engine
@@ -125,7 +125,9 @@ class Users:
         """Create an account. Raises: AddressTaken."""
         values = {"email": email.text, "password_hash": password_hash, "operator": operator}
         with translated(), self._engine.begin() as connection:
-            row = connection.execute(_ADD, {**values, "spellings": email.spellings}).one_or_none()
+            row = connection.execute(
+                _INSERT_USER, {**values, "spellings": email.spellings}
+            ).one_or_none()
         if row is None:
             raise AddressTaken(_("{} already has an account.").format(email.text))
         return User(row.id, row.email, row.operator, row.colleague)
@@ -134,7 +136,7 @@ class Users:
         """Return the account of an address, or None."""
         with translated(), self._engine.connect() as connection:
             row = connection.execute(
-                _BY_EMAIL, {"email": email.text, "spellings": email.spellings}
+                _SELECT_BY_EMAIL, {"email": email.text, "spellings": email.spellings}
             ).one_or_none()
         if row is None:
             return None
@@ -149,10 +151,10 @@ class Users:
     def has_others(self, user_id: int) -> bool:
         """Return whether there is any account but this one."""
         with translated(), self._engine.connect() as connection:
-            return bool(connection.scalar(_HAS_OTHERS, {"id": user_id}))
+            return bool(connection.scalar(_HAS_OTHER_USERS, {"id": user_id}))
 
     def set_inviter(self, user_id: int, sender_id: int) -> None:
-        """Store which operator the invitation to an account names as its sender."""
+        """Store which operator invited a user, to be named in the invitation e-mail."""
         with translated(), self._engine.begin() as connection:
             connection.execute(_SET_INVITER, {"id": user_id, "sender": sender_id})
 
