@@ -1,4 +1,5 @@
-"""Servers and the process: PostgreSQL, Redis, HTTP, mail, logs and time. Imports no subject.
+"""Generic support for PostgreSQL, Redis, HTTP, e-mail, logging and time.
 
-Start at `database.engine` and `redis.connections`.
+It imports none of the product's feature packages. Start at `database.engine` and
+`redis.connections`.
 """

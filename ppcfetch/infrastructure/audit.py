@@ -1,4 +1,8 @@
-"""The audit log: operators' actions, sign-ins, and changes to accounts, verdicts and team lists."""
+"""Write and read the audit log, which records who did what, to which target, and why.
+
+It covers operators' (administrators') actions, sign-ins, and changes to accounts, team lists and
+verdicts (who is behind an advertiser). A target is a label such as `job 12` or `user 7`.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -12,7 +16,7 @@ from ppcfetch.pool import Pool
 
 
 class Action(StrEnum):
-    """The kinds of actions."""
+    """The kinds of audited action. The values are stored in the log."""
 
     RETRY = "retry"
     DISCARD = "discard"
@@ -54,31 +58,31 @@ class Action(StrEnum):
 
     @classmethod
     def _missing_(cls, _value: object) -> "Action":
-        """Read an action that only a newer release knows."""
+        """Map an unknown action, written by a newer release, to `OTHER`."""
         return cls.OTHER
 
 
 SIGN_INS = [str(Action.SIGN_IN), str(Action.FAILED_SIGN_IN)]
-"""So frequent that short lists of actions show them apart, or not at all."""
+"""These actions are so frequent that short listings show them separately or omit them."""
 
 
 @dataclass(frozen=True, slots=True)
 class OperatorAction:
-    """Who does what, and why."""
+    """An action to audit, with its actor and an optional reason."""
 
     who: str
-    """A user of the operating system, or an e-mail address."""
+    """The actor: a system user's name, an e-mail address, or a label such as `user 7`."""
     action: Action
     reason: str | None = None
 
     def record(self, connection: Connection, target: str) -> None:
-        """Record this action in the transaction of the change."""
+        """Write this action to the audit log, in the caller's transaction."""
         note(connection, self, target)
 
 
 @dataclass(frozen=True, slots=True)
 class AuditEntry:
-    """An action as it was recorded: when, and to what."""
+    """One row of the audit log."""
 
     at: datetime
     action: OperatorAction
@@ -86,26 +90,26 @@ class AuditEntry:
 
 
 def job_target(job_id: int) -> str:
-    """Name a job as the target of an action."""
+    """Return a job's label in the audit log."""
     return f"job {job_id}"
 
 
 def pool_target(pool: Pool) -> str:
-    """Name a pool as the target of an action."""
+    """Return a worker pool's label in the audit log."""
     return f"pool {pool}"
 
 
 def consumer_target(name: str) -> str:
-    """Name a consumer as the target of an action."""
+    """Return a Redis stream consumer's label in the audit log."""
     return f"consumer {name}"
 
 
-_NOTE = text("""
+_INSERT_ENTRY = text("""
 INSERT INTO audit (at, who, action, target, reason)
 VALUES (clock_timestamp(), :who, :action, :target, :reason)
 """)
 
-_ABOUT = text("""
+_SELECT_ENTRIES = text("""
 SELECT at, who, action, target, reason FROM audit
 WHERE target = :target AND (action = ANY(:sign_ins)) = :only_sign_ins
 ORDER BY id DESC LIMIT :count
@@ -113,9 +117,9 @@ ORDER BY id DESC LIMIT :count
 
 
 def note(connection: Connection, action: OperatorAction, target: str) -> None:
-    """Record an action in the transaction of the change."""
+    """Write an audit entry in the caller's transaction, so that it commits with the change."""
     connection.execute(
-        _NOTE,
+        _INSERT_ENTRY,
         {
             "who": action.who,
             "action": str(action.action),
@@ -132,17 +136,17 @@ class PostgresAudit:
         self._engine = engine
 
     def note(self, action: OperatorAction, target: str) -> None:
-        """Record an action that changed something outside the database."""
+        """Write an entry in its own transaction, as for a change outside the database."""
         with translated(), self._engine.begin() as connection:
             note(connection, action, target)
 
     def about(
         self, target: str, *, count: int = 20, sign_ins: bool = False
     ) -> Sequence[AuditEntry]:
-        """Return the actions done to a target, or else an account's sign-ins, newest first."""
+        """Return a target's entries, newest first: only sign-ins if `sign_ins`, else the others."""
         values = {"target": target, "count": count, "sign_ins": SIGN_INS, "only_sign_ins": sign_ins}
         with translated(), self._engine.begin() as connection:
-            rows = connection.execute(_ABOUT, values).all()
+            rows = connection.execute(_SELECT_ENTRIES, values).all()
         return [
             AuditEntry(row.at, OperatorAction(row.who, Action(row.action), row.reason), row.target)
             for row in rows

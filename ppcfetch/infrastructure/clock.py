@@ -1,4 +1,4 @@
-"""Time and chance inside one process. Tests replace them."""
+"""An interface to time and randomness, so that tests can replace both."""
 
 import random
 import time
@@ -6,23 +6,23 @@ from typing import Protocol
 
 
 class Clock(Protocol):
-    """Time inside one process; never compared between processes."""
+    """A source of time and randomness. Its times are never compared between processes."""
 
     def monotonic(self) -> float:
-        """Return seconds that only grow, counted from an unknown moment."""
+        """Return monotonic seconds since an arbitrary starting point."""
         ...
 
     def sleep(self, seconds: float) -> None:
-        """Wait."""
+        """Block for this many seconds."""
         ...
 
     def random(self) -> float:
-        """Return a number from 0 to 1."""
+        """Return a random number from 0 to 1."""
         ...
 
 
 class SystemClock:
-    """Real time and chance."""
+    """The real clock and random number generator."""
 
     monotonic = staticmethod(time.monotonic)
     sleep = staticmethod(time.sleep)

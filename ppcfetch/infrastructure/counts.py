@@ -1,7 +1,7 @@
-"""What a process counts for operators, such as requests to the archive.
+"""In-memory metrics of this process, such as the number of requests to the ad archive.
 
-Counting only adds to numbers in memory. `operations.monitoring` adds them to those of all other
-processes every few seconds, and gives them to Prometheus.
+Every few seconds, `operations.monitoring` adds them to the totals of all processes, which it
+exports to Prometheus.
 """
 
 from bisect import bisect_left
@@ -9,32 +9,32 @@ from collections import Counter
 from threading import Lock
 
 BUCKETS = (0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0)
-"""Seconds: the upper limits of the parts of each histogram. Above the last one is one more part."""
+"""The upper bounds of the histogram buckets, in seconds. One more bucket holds longer times."""
 
 FORWARDED = "http_forwarded"
-"""Requests of a proxy that the settings do not mention."""
+"""The counter of requests from a reverse proxy that is not configured in the settings."""
 OTHER_PREFIX = "http_other_prefix"
-"""Requests of a proxy that serves the site under a path that the settings do not mention."""
+"""The counter of requests that a proxy serves under a path prefix that is not configured."""
 
 _lock = Lock()
 _counts: Counter[str] = Counter()
 
 
 def count(name: str, *labels: str) -> None:
-    """Count one event. Labels have few values: never a domain, a job or a worker."""
+    """Increment a counter. Labels must have few values: never a domain, a job or a worker."""
     with _lock:
         _counts[":".join((name, *labels))] += 1
 
 
 def observe(name: str, seconds: float) -> None:
-    """Count one event that took this long."""
+    """Add a duration to a histogram, whose sum is in milliseconds."""
     with _lock:
         _counts[f"{name}:{bisect_left(BUCKETS, seconds)}"] += 1
         _counts[f"{name}:sum"] += round(seconds * 1000)
 
 
 def take() -> Counter[str]:
-    """Return what was counted since the last call."""
+    """Return all counters and reset them."""
     global _counts
     with _lock:
         taken, _counts = _counts, Counter()
@@ -42,6 +42,6 @@ def take() -> Counter[str]:
 
 
 def give_back(taken: Counter[str]) -> None:
-    """Count again what could not be shared."""
+    """Restore counters from `take` that could not be published."""
     with _lock:
         _counts.update(taken)

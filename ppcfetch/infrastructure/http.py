@@ -1,8 +1,8 @@
-"""Send HTTP requests with httpx: one deadline for a whole exchange, and a limit for its body.
+"""A blocking HTTP client with a total deadline and a size limit for each response.
 
-The timeouts of httpx start again with each read, so a server that sends a byte now and then could
-hold a thread forever. Cancellation has no such gap: exchanges run on one event loop in the
-background, and callers wait for them.
+It is used for the ad archive and for webhooks. The timeouts of httpx restart with each read, so a
+server that trickles bytes could block a thread forever. Requests therefore run on one background
+event loop, which cancels them at their deadline, while the calling thread waits.
 """
 
 import asyncio
@@ -28,17 +28,17 @@ from socksio import SOCKSError
 from ppcfetch.errors import ConfigurationError
 
 MAX_CONNECT_SECONDS = 10
-"""Where there may be another way: through another proxy, or to another address of the name."""
+"""The connect timeout where there may be a fallback: another proxy or another IP address."""
 KEEP_ALIVE_SECONDS = 60
 MAX_PORT = 65_535
 NAME_LOOKUPS = 64
-"""At once. One that is given up holds its thread until the resolver gives up too."""
+"""The limit of concurrent DNS lookups. A cancelled lookup keeps its thread until it times out."""
 
 _POLL_SECONDS = 0.25
 
 T = TypeVar("T")
 
-# At the level DEBUG it writes the passwords of proxies.
+# At the DEBUG level, httpcore logs proxy passwords.
 logging.getLogger("httpcore").setLevel(logging.WARNING)
 
 
@@ -48,12 +48,12 @@ class RequestFailed(Exception):
     def __init__(self, reason: str, *, connected: bool = False, timed_out: bool = False) -> None:
         super().__init__(reason)
         self.connected = connected
-        """Whether the way to the server was open, proxy and TLS included."""
+        """Whether the connection was established, including any proxy and TLS handshakes."""
         self.timed_out = timed_out
 
 
 class AddressRefused(RequestFailed):
-    """The name leads to no address that the caller allows; nothing was connected."""
+    """The host has no IP address that `Request.allow` accepts, so no connection was made."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,11 +64,11 @@ class Request:
     headers: Mapping[str, str] = field(default_factory=dict, repr=False)
     body: bytes | None = None
     max_bytes: int = 64 * 1024
-    """A longer body of the response is cut one byte after this."""
+    """A longer response body is truncated to `max_bytes + 1`, so the caller can detect that."""
     read: Container[int] = range(1000)
-    """The statuses whose body is needed."""
+    """The status codes for which the response body is downloaded."""
     allow: Callable[[IPv4Address | IPv6Address], bool] | None = None
-    """Decides which addresses may be connected, after the name has been looked up."""
+    """A filter for the IP addresses that may be connected to, applied after the DNS lookup."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -94,13 +94,13 @@ class Client:
         *,
         certificates: str = certifi.where(),
     ) -> None:
-        trusted = _trusting(certificates, os.environ.get("SSL_CERT_FILE"))
+        context = _ssl_context(certificates, os.environ.get("SSL_CERT_FILE"))
         self._was_used = False
         self._is_proxied = proxy is not None
         self._transport = httpx.AsyncHTTPTransport(
-            verify=trusted,
+            verify=context,
             limits=httpx.Limits(keepalive_expiry=KEEP_ALIVE_SECONDS),
-            proxy=_Proxy(proxy, credentials, trusted) if proxy else None,
+            proxy=_Proxy(proxy, credentials, context) if proxy else None,
         )
 
     def send(
@@ -108,29 +108,31 @@ class Client:
     ) -> Response:
         """Return the response; `within` covers everything from name lookup to the last byte.
 
-        `is_abandoned` is asked several times a second whether to give up earlier.
+        `is_abandoned` is polled several times a second, and cancels the request if it is true.
         Raises: RequestFailed.
         """
         self._was_used = True
-        return _wait_for(self._send(request, within.total_seconds()), is_abandoned)
+        return _run_on_loop(self._send(request, within.total_seconds()), is_abandoned)
 
     def close(self) -> None:
         """Close the connections."""
         if self._was_used:
-            _wait_for(self._transport.aclose())
+            _run_on_loop(self._transport.aclose())
 
     async def _send(self, request: Request, seconds: float) -> Response:
+        """Try the allowed IP addresses in turn, until one connects."""
         deadline = anyio.current_time() + seconds
         try:
             with anyio.fail_after(seconds):
                 addresses = await _allowed_addresses(request)
         except (OSError, ValueError, httpx.InvalidURL) as error:
-            raise _failure(error, connected=False) from None
+            raise _translate_error(error, connected=False) from None
         while True:
-            patience = (deadline - anyio.current_time()) / min(len(addresses), 2)
+            # If there is another address to try, leave half of the remaining time for that.
+            connect_timeout = (deadline - anyio.current_time()) / min(len(addresses), 2)
             if self._is_proxied or len(addresses) > 1:
-                patience = min(patience, MAX_CONNECT_SECONDS)
-            attempt = _Attempt(self._transport, deadline, connect_seconds=patience)
+                connect_timeout = min(connect_timeout, MAX_CONNECT_SECONDS)
+            attempt = _Attempt(self._transport, deadline, connect_seconds=connect_timeout)
             try:
                 return await attempt.run(request, addresses[0])
             except RequestFailed as failure:
@@ -151,7 +153,7 @@ def send(request: Request, *, within: timedelta) -> Response:
 
 
 class _Attempt:
-    """One exchange with one address, which follows how far httpx has come."""
+    """One request to one IP address. Tracks its progress through httpx's trace events."""
 
     def __init__(
         self, transport: httpx.AsyncHTTPTransport, deadline: float, *, connect_seconds: float
@@ -159,13 +161,13 @@ class _Attempt:
         self._transport = transport
         self._deadline = deadline
         self._scope = anyio.CancelScope(deadline=anyio.current_time() + connect_seconds)
-        self._opened: Any = None
-        self._connected = self._answered = False
+        self._new_stream: Any = None
+        self._connected = self._has_response = False
 
     @property
     def met_closed_connection(self) -> bool:
-        """Whether it failed on a kept connection, which a server may close at any moment."""
-        return self._connected and self._opened is None and not self._answered
+        """Whether the attempt failed on a reused connection, which a server may have closed."""
+        return self._connected and self._new_stream is None and not self._has_response
 
     async def run(self, request: Request, address: str | None) -> Response:
         cause: Exception = TimeoutError()
@@ -174,16 +176,16 @@ class _Attempt:
                 return await self._exchange(request, address)
         except (httpx.TransportError, httpx.InvalidURL, SOCKSError, OSError, ValueError) as error:
             cause = error
-        if self._opened is not None:  # httpx leaves it open if a handshake does not end
+        if self._new_stream is not None:  # httpx leaves it open if a handshake does not end
             with suppress(OSError):
-                await self._opened.aclose()
-        raise _failure(cause, connected=self._connected)
+                await self._new_stream.aclose()
+        raise _translate_error(cause, connected=self._connected)
 
     async def _exchange(self, request: Request, address: str | None) -> Response:
-        prepared = _prepared(request, address)
-        prepared.extensions["trace"] = self._follow
+        prepared = _build_request(request, address)
+        prepared.extensions["trace"] = self._on_trace
         response = await self._transport.handle_async_request(prepared)
-        self._answered = True
+        self._has_response = True
         body = bytearray()
         try:
             if response.status_code in request.read:
@@ -196,10 +198,11 @@ class _Attempt:
         headers = dict(response.headers.multi_items())
         return Response(response.status_code, headers, bytes(body[: request.max_bytes + 1]))
 
-    async def _follow(self, event: str, about: Mapping[str, Any]) -> None:
+    async def _on_trace(self, event: str, info: Mapping[str, Any]) -> None:
+        """Record a new socket; once connected, replace the connect timeout by the deadline."""
         if event.endswith(".connect_tcp.complete"):
-            self._opened = about["return_value"]
-        if event == "http11.send_request_headers.started" and about["request"].method != b"CONNECT":
+            self._new_stream = info["return_value"]
+        if event == "http11.send_request_headers.started" and info["request"].method != b"CONNECT":
             self._connected = True
             self._scope.deadline = self._deadline
 
@@ -208,9 +211,9 @@ class _Proxy(httpx.Proxy):
     """A proxy whose credentials are any bytes, not only UTF-8."""
 
     def __init__(
-        self, url: str, credentials: tuple[bytes, bytes] | None, trusted: ssl.SSLContext
+        self, url: str, credentials: tuple[bytes, bytes] | None, context: ssl.SSLContext
     ) -> None:
-        super().__init__(url, ssl_context=trusted if url.startswith("https:") else None)
+        super().__init__(url, ssl_context=context if url.startswith("https:") else None)
         self._credentials = credentials
 
     @property
@@ -222,14 +225,16 @@ async def _allowed_addresses(request: Request) -> list[str | None]:
     """Return the addresses to try in turn; None leaves the choice to httpx or the proxy."""
     if request.allow is None:
         return [None]
-    found = await anyio.getaddrinfo(httpx.URL(request.url).raw_host, None, type=socket.SOCK_STREAM)
-    addresses = dict.fromkeys(ip_address(place[0].partition("%")[0]) for *_, place in found)
+    records = await anyio.getaddrinfo(
+        httpx.URL(request.url).raw_host, None, type=socket.SOCK_STREAM
+    )
+    addresses = dict.fromkeys(ip_address(sockaddr[0].partition("%")[0]) for *_, sockaddr in records)
     if allowed := [str(address) for address in addresses if request.allow(address)]:
         return [*allowed]
     raise AddressRefused("its address is not allowed")
 
 
-def _prepared(request: Request, address: str | None) -> httpx.Request:
+def _build_request(request: Request, address: str | None) -> httpx.Request:
     method = "GET" if request.body is None else "POST"
     headers = {"accept": "*/*", "user-agent": "ppcfetch", **request.headers}
     prepared = httpx.Request(method, request.url, headers=headers, content=request.body)
@@ -245,7 +250,7 @@ def _prepared(request: Request, address: str | None) -> httpx.Request:
     return prepared
 
 
-def _failure(error: Exception, *, connected: bool) -> RequestFailed:
+def _translate_error(error: Exception, *, connected: bool) -> RequestFailed:
     timed_out = isinstance(error, TimeoutError | httpx.TimeoutException)
     match error:
         case _ if timed_out:
@@ -269,34 +274,38 @@ def _failure(error: Exception, *, connected: bool) -> RequestFailed:
 
 
 @cache
-def _trusting(certificates: str, more: str | None) -> ssl.SSLContext:
-    """Return a context that trusts two files. Raises: ConfigurationError for a bad second one."""
+def _ssl_context(certificates: str, extra_file: str | None) -> ssl.SSLContext:
+    """Return a context that trusts both files. Raises: ConfigurationError for a bad extra file."""
     context = ssl.create_default_context(cafile=certificates)
-    if more:
+    if extra_file:
         try:
-            context.load_verify_locations(more)
+            context.load_verify_locations(extra_file)
         except OSError as error:
             why = "no certificate in PEM format" if isinstance(error, ssl.SSLError) else None
-            raise ConfigurationError(f"SSL_CERT_FILE: {more}: {why or error.strerror}") from None
+            raise ConfigurationError(
+                f"SSL_CERT_FILE: {extra_file}: {why or error.strerror}"
+            ) from None
     return context
 
 
-def _wait_for(work: Coroutine[Any, Any, T], is_abandoned: Callable[[], bool] | None = None) -> T:
-    with _STARTING:
-        loop = _loop_of(os.getpid())
-    future = asyncio.run_coroutine_threadsafe(work, loop)
+def _run_on_loop(
+    coroutine: Coroutine[Any, Any, T], is_abandoned: Callable[[], bool] | None = None
+) -> T:
+    with _LOOP_LOCK:
+        loop = _event_loop(os.getpid())
+    future = asyncio.run_coroutine_threadsafe(coroutine, loop)
     while is_abandoned and not wait([future], _POLL_SECONDS).done:
         if is_abandoned() and future.cancel():
             raise RequestFailed("given up", connected=True)
     return future.result()
 
 
-_STARTING = threading.Lock()
+_LOOP_LOCK = threading.Lock()
 
 
 @cache
-def _loop_of(_process: int) -> asyncio.AbstractEventLoop:
-    """Start the event loop of a process; the thread of its parent's does not survive a fork."""
+def _event_loop(_pid: int) -> asyncio.AbstractEventLoop:
+    """Start the background loop. It is cached by PID, as its thread does not survive a fork."""
     loop = asyncio.new_event_loop()
     loop.set_default_executor(ThreadPoolExecutor(NAME_LOOKUPS, "name-lookup"))
     threading.Thread(target=loop.run_forever, name="http", daemon=True).start()

@@ -1,4 +1,4 @@
-"""Logs: one line of JSON for each event, in UTC, without passwords."""
+"""Configure structlog to write each event as one line of JSON, in UTC, with secrets redacted."""
 
 import json
 import logging
@@ -14,18 +14,20 @@ import structlog
 
 MAX_VALUE_LENGTH = 2_000
 WARNING = logging.WARNING
-_CREDENTIALS = re.compile(r"(?<=://)[^/\s@]*:[^/\s@]*(?=@)")
-_REPORT_LINK = re.compile(r"(?<=/reports/)[0-9a-f]{16,}")
-"""Gunicorn quotes the path of a request that it cannot handle."""
+_URL_CREDENTIALS_PATTERN = re.compile(r"(?<=://)[^/\s@]*:[^/\s@]*(?=@)")
+_REPORT_TOKEN_PATTERN = re.compile(r"(?<=/reports/)[0-9a-f]{16,}")
+"""Matches the secret in a report's URL. Gunicorn logs the path of a request that it rejects."""
 
 _ENCODER = json.JSONEncoder(ensure_ascii=True, default=repr)
-"""Created once: a job writes two lines, and creating it costs more than using it."""
+"""The encoder is shared, because creating one costs more than encoding a job's two log lines."""
 _ATOMIC_BYTES = 4096
 """A longer write to a pipe may be mixed with that of another process."""
 
 
 class _Batch(threading.local):
-    texts: "dict[_Log, str] | None" = None
+    """This thread's buffered text for each stream inside `batched`; otherwise None."""
+
+    texts: "dict[_SafeStream, str] | None" = None
 
 
 _batch = _Batch()
@@ -36,23 +38,23 @@ def configure(
 ) -> None:
     """Write every event of this process to the stream, by default standard error.
 
-    Each event contains the context. Warnings of libraries are written in the same form.
+    The `context` fields are added to every event. Libraries' warnings get the same format.
     """
-    out: Any = _Log(stream or sys.stderr)
-    complete = _completing(context)
+    output: Any = _SafeStream(stream or sys.stderr)
+    enrich = _make_processor(context)
     structlog.configure(
-        processors=[complete, _line],
+        processors=[enrich, _render_json],
         wrapper_class=structlog.make_filtering_bound_logger(level),
-        logger_factory=structlog.WriteLoggerFactory(file=out),
+        logger_factory=structlog.WriteLoggerFactory(file=output),
         cache_logger_on_first_use=False,
     )
-    handler = logging.StreamHandler(out)
+    handler = logging.StreamHandler(output)
     handler.setFormatter(
         structlog.stdlib.ProcessorFormatter(
-            foreign_pre_chain=[complete],
+            foreign_pre_chain=[enrich],
             processors=[
                 structlog.stdlib.ProcessorFormatter.remove_processors_meta,
-                _line,
+                _render_json,
             ],
         )
     )
@@ -63,52 +65,56 @@ def configure(
 
 @contextmanager
 def batched() -> Iterator[None]:
-    """Write the lines that this thread logs meanwhile together, at the latest at the end.
+    """Buffer this thread's log lines inside the block, and write them out by its end.
 
-    Do not nest it.
+    Blocks must not be nested.
     """
-    _batch.texts = texts = dict[_Log, str]()
+    _batch.texts = texts = dict[_SafeStream, str]()
     try:
         yield
     finally:
         _batch.texts = None
-        for log, text in texts.items():
-            log.write(text)
+        for stream, text in texts.items():
+            stream.write(text)
 
 
-class _Log:
-    """A stream that may fail: losing lines must end nothing. The next one says how often it did."""
+class _SafeStream:
+    """A stream that ignores write errors, and logs their number with the next successful write."""
 
     def __init__(self, stream: TextIO) -> None:
         self._stream = stream
-        self._failed = 0
+        self._failures = 0
 
     def write(self, text: str) -> None:
-        """Write and send text, if possible."""
-        if (held := _batch.texts) is not None:
-            earlier = held.get(self, "")
-            if not earlier or len(earlier) + len(text) <= _ATOMIC_BYTES:
-                held[self] = earlier + text
+        """Write and flush the text, or buffer it inside `batched`."""
+        if (buffers := _batch.texts) is not None:
+            buffered = buffers.get(self, "")
+            if not buffered or len(buffered) + len(text) <= _ATOMIC_BYTES:
+                buffers[self] = buffered + text
                 return
-            held[self], text = text, earlier
-        if self._failed:
-            text = f"{_ENCODER.encode({'event': 'log.failed', 'times': self._failed})}\n{text}"
+            # The buffer is full: write it now, and start a new buffer with the new text.
+            buffers[self], text = text, buffered
+        if self._failures:
+            text = f"{_ENCODER.encode({'event': 'log.failed', 'times': self._failures})}\n{text}"
         try:
             self._stream.write(text)
             self._stream.flush()
         except (OSError, ValueError):  # the disk is full, or nobody reads any more
-            self._failed += 1
+            self._failures += 1
         else:
-            self._failed = 0
+            self._failures = 0
 
     def flush(self) -> None:
-        """Do nothing: every text was sent."""
+        """Do nothing, because `write` flushes."""
 
 
-def _completing(context: dict[str, object]) -> Any:
-    """Return one function that completes an event; a chain of several would be twice as slow."""
+def _make_processor(context: dict[str, object]) -> Any:
+    """Return a structlog processor that adds context, level and time, and redacts values.
 
-    def complete(
+    A chain of separate processors would be twice as slow.
+    """
+
+    def enrich(
         logger: Any, method: str, event: MutableMapping[str, Any]
     ) -> MutableMapping[str, Any]:
         event = structlog.contextvars.merge_contextvars(logger, method, {**context, **event})
@@ -118,29 +124,26 @@ def _completing(context: dict[str, object]) -> Any:
             event = structlog.processors.format_exc_info(logger, method, event)
         for name, value in event.items():
             if isinstance(value, str) and (len(value) > MAX_VALUE_LENGTH or "/" in value):
-                event[name] = _shown(value)
+                event[name] = _redact_and_truncate(value)
         return event
 
-    return complete
+    return enrich
 
 
-def _line(_logger: object, _method: str, event: MutableMapping[str, Any]) -> str:
+def _render_json(_logger: object, _method: str, event: MutableMapping[str, Any]) -> str:
     """Return the event as one line of ASCII."""
     return _ENCODER.encode(event)
 
 
 def without_passwords(text: str) -> str:
-    """Return a text without the users and passwords of the addresses in it."""
-    return _CREDENTIALS.sub("***", text)
+    """Replace the `user:password` of every URL in the text with `***`."""
+    return _URL_CREDENTIALS_PATTERN.sub("***", text)
 
 
-def _shown(value: str) -> str:
-    """Take the middle out of a long value, and passwords out of addresses.
-
-    A trace ends with its reason.
-    """
-    hidden = _REPORT_LINK.sub("***", without_passwords(value))
-    if len(hidden) <= MAX_VALUE_LENGTH:
-        return hidden
+def _redact_and_truncate(value: str) -> str:
+    """Redact secrets, and drop the middle of a long value: a traceback ends with its reason."""
+    redacted = _REPORT_TOKEN_PATTERN.sub("***", without_passwords(value))
+    if len(redacted) <= MAX_VALUE_LENGTH:
+        return redacted
     half = MAX_VALUE_LENGTH // 2
-    return f"{hidden[:half]} … {hidden[-half:]}"
+    return f"{redacted[:half]} … {redacted[-half:]}"

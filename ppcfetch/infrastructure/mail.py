@@ -1,4 +1,4 @@
-"""Send mail through the SMTP server of `PPCFETCH_MAIL_URL`.
+"""Compose e-mails and send them through the SMTP server of `PPCFETCH_MAIL_URL`.
 
 A password is only sent over TLS, or to this machine. Certificates are checked, except that of a
 server on this machine that needs no password: a stock Postfix or Exim signs its own.
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from jinja2 import Environment
 
 DEADLINE = timedelta(seconds=30)
-"""For the whole conversation with the server."""
+"""The time limit for a whole SMTP session."""
 PROBE_DEADLINE = timedelta(seconds=5)
 PORTS = {"smtp": 587, "smtps": 465}
 MAX_ADDRESS_LENGTH = 254
@@ -40,12 +40,12 @@ MAX_SUBJECT_LENGTH = 200
 MAX_REPLY_LENGTH = 200
 MAX_HEADER_LENGTH = 998
 PERMANENT = 500
-"""From this code on, asking again does not help (RFC 5321)."""
+"""SMTP reply codes from this one upwards are permanent failures (RFC 5321)."""
 
-_LOCAL = re.compile(r'[^\s@"<>(),:;\\\[\]]+')
-_DOMAIN = re.compile(r"[\w-]+(?:\.[\w-]+)+|\[[0-9.]+\]", re.ASCII)
-_QUOTED_ADDRESS = re.compile(r"\S+@\S+|https?://\S+")
-_OUR_FAULT = re.compile(
+_LOCAL_PART_PATTERN = re.compile(r'[^\s@"<>(),:;\\\[\]]+')
+_DOMAIN_PATTERN = re.compile(r"[\w-]+(?:\.[\w-]+)+|\[[0-9.]+\]", re.ASCII)
+_EMAIL_OR_URL_PATTERN = re.compile(r"\S+@\S+|https?://\S+")
+_SENDER_FAULT_PATTERN = re.compile(
     # The status codes of RFC 3463 for the sender's address, a quota, and security. Servers give
     # 5.7.1 for any reason.
     r"\A53[0458] |\A... 5\.(?:1\.[78]|4\.5|2\.25\d|7\.(?!1 )\d+) |storedrv\.submission"
@@ -54,13 +54,13 @@ _OUR_FAULT = re.compile(
     r"|\b(?:your(?: \w+)?|sending|smtp|api) (?:user|account) (?:is |was |does ?)?n[o']t",
     re.IGNORECASE,
 )
-"""Refusals that come after the recipient is named, but that only an operator can end."""
-_UNKNOWN_USER = re.compile(
+"""Matches refusals that come after the recipient is named, but that are caused by our setup."""
+_UNKNOWN_USER_PATTERN = re.compile(
     r"\A(?!.*sender).*(?:(?:user|recipient) unknown|(?:unknown|no such) (?:user|recipient))",
     re.IGNORECASE,
 )
-"""Some servers give these the status code of a policy."""
-_THEIR_FAULT = re.compile(
+"""Matches "user unknown", which some servers report with the status code of a policy refusal."""
+_RECIPIENT_FAULT_PATTERN = re.compile(
     r"\A... #?[45]\.(?:1\.(?:[1236]|10)|2\.[12])\b|\A550 5\.4\.1 recipient|unroute?able address"
     r"|(?:no such|unknown|invalid) (?:person|mailbox|recipient)"
     r"|(?:mailbox|recipient|user) (?:is )?over ?quota|mailbox quota"
@@ -75,7 +75,7 @@ _THEIR_FAULT = re.compile(
 
 "Mailbox unavailable" is not among them, since it is the text of RFC 5321 for any 550.
 """
-_OUR_ACCOUNT = re.compile(
+_SENDER_ACCOUNT_PATTERN = re.compile(
     r"\A554 access denied|your account|sending|quota|credits|(?<!size )limit"
     r"|(?:not |un)authori[sz]ed",
     re.IGNORECASE,
@@ -104,10 +104,10 @@ _ADVICE = {
         " https://myaccount.google.com/apppasswords"
     ),
 }
-"""What to do, by the reply of the mail server."""
+"""Advice for the operator, by a regex that matches the mail server's reply."""
 _GREETING_SECONDS = 2
 _RELAY_PORT = 25
-"""Servers delay their greeting there, and block clients that speak first."""
+"""On this port, servers delay their greeting and block clients that speak first."""
 
 
 class MailboxUnavailable(MessageNotSent):
@@ -120,13 +120,13 @@ class UnexplainedRefusal(MessageNotSent):
 
 @dataclass(frozen=True, slots=True)
 class MailServer:
-    """Who sends our mail, and from which address."""
+    """The SMTP server's connection settings, and our sender address."""
 
     host: str
     port: int
     sender: Address
     tls: bool = False
-    """Whether the conversation begins with TLS. If not, it is used as soon as it is offered."""
+    """Whether the connection starts with TLS. If not, STARTTLS is used when it is offered."""
     user: str = ""
     password: str = field(default="", repr=False)
     certificates: str | None = None
@@ -163,7 +163,7 @@ class MailServer:
 
 @dataclass(frozen=True, slots=True)
 class Mail:
-    """One mail to one person."""
+    """An e-mail to one recipient."""
 
     to: str
     subject: str
@@ -171,26 +171,30 @@ class Mail:
     html: str | None = None
     """The same content with links."""
     message_id: str | None = None
-    """Pass the same one when you send a mail again: many servers then deliver it once."""
+    """Reuse the ID when retrying an e-mail: many servers then deliver it only once."""
     headers: Mapping[str, str] = field(default_factory=dict, hash=False)
 
 
 def parse_address(text: str) -> Address:
-    """Return an address such as ``ads@shop.example`` or ``ppcfetch <ads@shop.example>``.
+    """Parse an address such as ``ads@shop.example`` or ``ppcfetch <ads@shop.example>``.
 
-    Raises: ValueError, with words for people.
+    Raises: ValueError, with a message for the user.
     """
     name, spec = parseaddr(text) if text.isprintable() else ("", "")
     local, _at, domain = spec.rpartition("@")
     domain = ascii_domain(domain) if len(spec) <= MAX_ADDRESS_LENGTH else ""
     # Mail programs would decode =?…?= into another address.
-    if not _DOMAIN.fullmatch(domain) or not _LOCAL.fullmatch(local) or "=?" in local:
+    if (
+        not _DOMAIN_PATTERN.fullmatch(domain)
+        or not _LOCAL_PART_PATTERN.fullmatch(local)
+        or "=?" in local
+    ):
         raise ValueError("is not an e-mail address such as ads@shop.example")
     return Address(name, local, domain)
 
 
 def ascii_domain(domain: str) -> str:
-    """Return a domain as every mail server takes it, or unchanged if it has no such form."""
+    """Return a domain in ASCII (Punycode), or unchanged if it cannot be encoded."""
     try:
         return domain if domain.isascii() else idna.encode(domain, uts46=True).decode()
     except UnicodeError:
@@ -202,9 +206,9 @@ def can_send_to(server: MailServer, address: str) -> bool:
     if address.rpartition("@")[0].isascii():
         return True
     try:
-        with closing(_Conversation(server, PROBE_DEADLINE)) as conversation:
-            conversation.introduce()
-            return conversation.has_extn("smtputf8")
+        with closing(_SmtpSession(server, PROBE_DEADLINE)) as session:
+            session.introduce()
+            return session.has_extn("smtputf8")
     except (smtplib.SMTPException, OSError, UnicodeError):
         return True
 
@@ -235,21 +239,21 @@ def send(server: MailServer, mail: Mail, *, within: timedelta = DEADLINE) -> Non
     """
     to, message = _compose(server, mail)
     try:
-        with closing(_Conversation(server, within)) as conversation:
-            conversation.introduce()
-            conversation.deliver(to, message)
+        with closing(_SmtpSession(server, within)) as session:
+            session.introduce()
+            session.deliver(to, message)
             with suppress(smtplib.SMTPException, OSError):  # it has been accepted
-                conversation.quit()
+                session.quit()
     except smtplib.SMTPRecipientsRefused as refused:
         code, reply = next(iter(refused.recipients.values()))
         raise _refusal(server, code, reply, permanent=True) from None
     except smtplib.SMTPDataError as refused:
         raise _refusal(server, refused.smtp_code, refused.smtp_error, permanent=True) from None
-    except smtplib.SMTPResponseException as refused:  # of our password or sender: settings
+    except smtplib.SMTPResponseException as refused:  # our login or sender is misconfigured
         raise _refusal(server, refused.smtp_code, refused.smtp_error, permanent=False) from None
-    except ssl.SSLCertVerificationError as bad:
+    except ssl.SSLCertVerificationError as cause:
         raise MessageNotSent(
-            f"the certificate of the mail server {server.host} is not valid: {bad.verify_message}"
+            f"the certificate of the mail server {server.host} is not valid: {cause.verify_message}"
         ) from None
     except (smtplib.SMTPException, OSError, UnicodeError) as error:  # the last for odd host names
         reason = str(error) or type(error).__name__
@@ -259,36 +263,44 @@ def send(server: MailServer, mail: Mail, *, within: timedelta = DEADLINE) -> Non
 def _refusal(
     server: MailServer, code: int, reply: bytes | str, *, permanent: bool
 ) -> MessageRefused | MessageNotSent:
+    """Return the exception for an SMTP error. Without `permanent`, it always allows a retry."""
     text = reply.decode("utf-8", "replace") if isinstance(reply, bytes) else reply
-    said = f"{code} {' '.join(text.replace(chr(0), ' ').split())}"
-    problem = f"the mail server {server.host} refused it: {said[:MAX_REPLY_LENGTH]}"
-    if advice := next((say for one, say in _ADVICE.items() if re.search(one, said)), None):
+    response = f"{code} {' '.join(text.replace(chr(0), ' ').split())}"
+    problem = f"the mail server {server.host} refused it: {response[:MAX_REPLY_LENGTH]}"
+    if advice := next(
+        (hint for pattern, hint in _ADVICE.items() if re.search(pattern, response)), None
+    ):
         return MessageNotSent(f"{problem.rstrip('.')}. {advice}")
-    return _kind_of_refusal(code, said)(problem) if permanent else MessageNotSent(problem)
+    return _classify_refusal(code, response)(problem) if permanent else MessageNotSent(problem)
 
 
-def _kind_of_refusal(code: int, reply: str) -> type[MessageRefused | MessageNotSent]:
-    """Return the error for a reply to a recipient or a message. Only its words blame a person."""
-    words = _QUOTED_ADDRESS.sub("", reply)
-    is_ours = _OUR_FAULT.search(words)
-    if _UNKNOWN_USER.search(words) or (_THEIR_FAULT.search(words) and not is_ours):
+def _classify_refusal(code: int, reply: str) -> type[MessageRefused | MessageNotSent]:
+    """Return the exception class for a refused recipient or message.
+
+    The recipient is blamed only if the reply's text says so, never by its basic code alone.
+    """
+    text = _EMAIL_OR_URL_PATTERN.sub("", reply)
+    blames_sender = _SENDER_FAULT_PATTERN.search(text)
+    if _UNKNOWN_USER_PATTERN.search(text) or (
+        _RECIPIENT_FAULT_PATTERN.search(text) and not blames_sender
+    ):
         return MessageRefused if code >= PERMANENT else MailboxUnavailable
-    if is_ours or _OUR_ACCOUNT.search(words):
+    if blames_sender or _SENDER_ACCOUNT_PATTERN.search(text):
         return MessageNotSent
     return UnexplainedRefusal if code >= PERMANENT or code == _MAILBOX_BUSY else MessageNotSent
 
 
 class _Policy(EmailPolicy):
-    """Does not fold links: they would be encoded, and no mail program reads them then."""
+    """Avoids folding `List-*` headers, which would encode their URLs and break them."""
 
     def fold(self, name: str, value: Any) -> str:
-        folded: str = super(_Policy, self._for(name)).fold(name, value)
+        folded: str = super(_Policy, self._for_header(name)).fold(name, value)
         return folded
 
     def fold_binary(self, name: str, value: Any) -> bytes:
-        return super(_Policy, self._for(name)).fold_binary(name, value)
+        return super(_Policy, self._for_header(name)).fold_binary(name, value)
 
-    def _for(self, name: str) -> "_Policy":
+    def _for_header(self, name: str) -> "_Policy":
         if name in {"From", "To"}:  # Addresses cannot be encoded; they are sent with SMTPUTF8.
             return self.clone(utf8=True)
         has_links = name.lower().startswith("list-")
@@ -314,35 +326,35 @@ def _compose(server: MailServer, mail: Mail) -> tuple[str, bytes]:
     message.set_content(mail.text)
     if mail.html is not None:
         message.add_alternative(mail.html, subtype="html")
-    # Assigning would decode =?…?= in a stranger's words, line ends included.
+    # Assigning would decode =?…?= in untrusted text, line ends included.
     subject = " ".join(mail.subject.split())[:MAX_SUBJECT_LENGTH]
-    message.set_raw("From", _mailbox(server.sender))
-    message.set_raw("To", _mailbox(to))
-    message.set_raw("Subject", subject if _is_plain(subject) else _encoded(subject))
+    message.set_raw("From", _format_mailbox(server.sender))
+    message.set_raw("To", _format_mailbox(to))
+    message.set_raw("Subject", subject if _is_plain(subject) else _encode_header(subject))
     return to.addr_spec, message.as_string().encode()
 
 
-def _mailbox(address: Address) -> str:
+def _format_mailbox(address: Address) -> str:
     name = address.display_name
-    return str(address) if _is_plain(name) else f"{_encoded(name)} <{address.addr_spec}>"
+    return str(address) if _is_plain(name) else f"{_encode_header(name)} <{address.addr_spec}>"
 
 
 def _is_plain(text: str) -> bool:
     return text.isascii() and text.isprintable() and "=?" not in text
 
 
-def _encoded(text: str) -> str:
+def _encode_header(text: str) -> str:
     return Header(text, "utf-8", header_name="Subject").encode()
 
 
-class _Conversation(smtplib.SMTP):
-    """A conversation that ends at its deadline, however slowly the server answers."""
+class _SmtpSession(smtplib.SMTP):
+    """An SMTP session that is cut off at its deadline, however slowly the server responds."""
 
     def __init__(self, server: MailServer, within: timedelta) -> None:
         self._server = server
-        self._wire: socket.socket | None = None
-        self._end = Timer(within.total_seconds(), self._hang_up)
-        self._end.daemon = True
+        self._raw_socket: socket.socket | None = None
+        self._deadline_timer = Timer(within.total_seconds(), self._hang_up)
+        self._deadline_timer.daemon = True
         try:
             super().__init__(
                 server.host,
@@ -363,19 +375,19 @@ class _Conversation(smtplib.SMTP):
         return context
 
     def _get_socket(self, host: str, port: int, timeout: float) -> socket.socket:
-        plain = _connect(host, port, timeout)
-        self._wire = plain.dup()  # TLS will replace the socket, but not the connection
-        self._end.start()
+        sock = _connect(host, port, timeout)
+        self._raw_socket = sock.dup()  # TLS will replace the socket, but not the connection
+        self._deadline_timer.start()
         if self._server.tls:
-            return self._with_tls(plain)
-        if port != _RELAY_PORT and _is_silent(plain) and self._begins_with_tls():
-            plain.close()
+            return self._with_tls(sock)
+        if port != _RELAY_PORT and _is_silent(sock) and self._begins_with_tls():
+            sock.close()
             raise smtplib.SMTPException(f"port {port} begins with TLS: use smtps://, not smtp://")
-        return plain
+        return sock
 
-    def _with_tls(self, plain: socket.socket) -> socket.socket:
+    def _with_tls(self, sock: socket.socket) -> socket.socket:
         try:
-            return self._tls_context().wrap_socket(plain, server_hostname=self._server.host)
+            return self._tls_context().wrap_socket(sock, server_hostname=self._server.host)
         except ssl.SSLError as error:
             if error.reason not in {"WRONG_VERSION_NUMBER", "RECORD_LAYER_FAILURE"}:
                 raise
@@ -387,8 +399,8 @@ class _Conversation(smtplib.SMTP):
         """Try a handshake on a second connection, since the server may be merely slow."""
         address = (self._server.host, self._server.port)
         try:
-            with socket.create_connection(address, _GREETING_SECONDS) as plain:
-                self._with_tls(plain).close()
+            with socket.create_connection(address, _GREETING_SECONDS) as sock:
+                self._with_tls(sock).close()
         except OSError as error:
             return isinstance(error, ssl.SSLCertVerificationError)
         return True
@@ -419,24 +431,24 @@ class _Conversation(smtplib.SMTP):
         self.sendmail(self._server.sender.addr_spec, [to], message, options)
 
     def close(self) -> None:
-        self._end.cancel()
-        if self._wire is not None:
-            self._wire.close()
+        self._deadline_timer.cancel()
+        if self._raw_socket is not None:
+            self._raw_socket.close()
         super().close()
 
     def _hang_up(self) -> None:
-        if self._wire is not None:
+        if self._raw_socket is not None:
             with suppress(OSError):  # it may have just ended
-                self._wire.shutdown(socket.SHUT_RDWR)
+                self._raw_socket.shutdown(socket.SHUT_RDWR)
 
 
 def _connect(host: str, port: int, timeout: float) -> socket.socket:
     try:
         return socket.create_connection((host, port), timeout, all_errors=True)
-    except ExceptionGroup as failed:
+    except ExceptionGroup as errors:
         # One error for each address: the last may only say that this machine has no IPv6.
-        if failed.subgroup(TimeoutError) is None:
-            raise failed.exceptions[-1] from None
+        if errors.subgroup(TimeoutError) is None:
+            raise errors.exceptions[-1] from None
     raise smtplib.SMTPException(
         f"timed out, probably because outgoing port {port} is blocked. Ask your hosting or internet"
         " provider to open it, or use a mail service on another port; many offer 2525"

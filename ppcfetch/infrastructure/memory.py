@@ -1,4 +1,4 @@
-"""Return freed memory to the system, which glibc would keep for the life of the process."""
+"""Reduce memory use. By default, glibc keeps freed memory for the lifetime of the process."""
 
 import ctypes
 import sys
@@ -10,7 +10,7 @@ _TRIM_THRESHOLD, _MMAP_THRESHOLD = -1, -3
 """Parameters of `mallopt`."""
 _MIB = 2**20
 _OBJECT_SIZES, _BLOCK_SIZES = range(48, 513, 16), (4000, 1000, 500, 250, 120, 56, 24)
-"""Those that Python's allocator keeps apart, and some of the C library's, the largest first."""
+"""The size classes of Python's allocator, and a selection of `malloc` sizes, largest first."""
 _fillers: list[bytes] = []
 
 
@@ -25,13 +25,13 @@ def limit_free_memory() -> None:
 
 
 def release_memory() -> None:
-    """Return the free pages inside the heaps. With another C library, do nothing."""
+    """Release the heaps' free pages to the system. Without glibc, do nothing."""
     if trim := getattr(ctypes.CDLL(None), "malloc_trim", None):
         trim(0)
 
 
 def fill_gaps() -> None:
-    """Use up the gaps in the heaps, for good, before several forks.
+    """Permanently fill the free gaps in the heaps. Call this before forking several children.
 
     A child that writes into a gap copies the whole page around it. Filling takes 6 MiB once, and
     saves each child about 5.

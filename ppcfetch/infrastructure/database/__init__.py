@@ -1,7 +1,7 @@
-"""PostgreSQL: connections, prepared statements, arrays and migrations; no subject's tables.
+"""Generic PostgreSQL support: connections, prepared statements, migrations and backups.
 
 Start at `engine`.
 """
 
 WAITING = "Waiting for the database"
-"""How `busy` announces another attempt. The launcher needs the text without a database driver."""
+"""The start of `busy`'s retry message. It is here so that the launcher need not load a driver."""

@@ -1,10 +1,12 @@
-r"""Copy all tables to a file, and into an empty database of this or a newer release.
+r"""Back up all tables to a file, and restore them into an empty database.
 
-The file is compressed text that `zcat` shows. The first line describes the backup. For each table
-follow a line with its name and columns, the rows as COPY writes them, and ``\.``. The last line
-holds the sequences; without it the file is incomplete. Tables are not described: migrations create
-them as they were, and then bring them to the newest schema. So tables, columns and sequences that
-somebody else has added to the database cannot be restored; they are left out and named.
+The file is gzipped text. Its first line is a JSON header. Each table follows as a JSON line with
+its name and columns, the rows in COPY format, and ``\.``. The last line holds the sequence values;
+without it the file is incomplete.
+
+The schema is not stored. A restore, by the same or a newer release, migrates to the backup's
+revision, loads the rows, and migrates on to the newest revision. So tables, columns and sequences
+that ppcfetch did not create cannot be restored; they are skipped and reported.
 
 `pg_dump` restores faster, but must be as new as the server, and names roles that another server may
 lack. Our files load into any later version of PostgreSQL.
@@ -33,14 +35,14 @@ from ppcfetch.infrastructure.database.restored import Record, note_restore
 FORMAT = 1
 END = b"\\.\n"
 QUICK = 1
-"""The compression: a tenth larger than the best, and several times as fast."""
+"""This gzip level gives files a tenth larger than the best level, but is several times as fast."""
 WRITE_BYTES = 1 << 18
 DAMAGED = "the backup is incomplete or damaged: use another one"
 
-_COLUMN = re.compile(r'(?:"[^"]*")+|[^, ]+')
-"""A name in a list that `quote_ident` has written."""
+_COLUMN_PATTERN = re.compile(r'(?:"[^"]*")+|[^, ]+')
+"""Matches one name in a column list quoted by `quote_ident`, such as `id, "position"`."""
 
-_TABLES = text("""
+_SELECT_TABLES = text("""
 SELECT c.relname AS name, quote_ident(c.relname) AS quoted,
     has_table_privilege(c.oid, 'SELECT') AS readable,
     string_agg(quote_ident(a.attname), ', ' ORDER BY a.attnum) AS columns
@@ -51,7 +53,7 @@ WHERE c.relnamespace = current_schema()::regnamespace AND c.relkind IN ('r', 'p'
     AND c.oid NOT IN (SELECT objid FROM pg_depend WHERE classid = c.tableoid AND deptype = 'e')
 GROUP BY c.oid, c.relname ORDER BY c.relname
 """)
-_SEQUENCES = text("""
+_SELECT_SEQUENCES = text("""
 SELECT s.sequencename AS name, s.last_value AS value, owner.relname AS of_table
 FROM pg_sequences s
 LEFT JOIN pg_depend d ON d.classid = 'pg_class'::regclass AND d.refclassid = d.classid
@@ -60,26 +62,26 @@ LEFT JOIN pg_depend d ON d.classid = 'pg_class'::regclass AND d.refclassid = d.c
 LEFT JOIN pg_class owner ON owner.oid = d.refobjid
 WHERE s.schemaname = current_schema() ORDER BY s.sequencename
 """)
-_FOREIGN_KEYS = text("""
+_SELECT_FOREIGN_KEYS = text("""
 SELECT conrelid::regclass::text AS on_table, quote_ident(conname) AS name,
     pg_get_constraintdef(oid) AS definition
 FROM pg_constraint WHERE contype = 'f' AND connamespace = current_schema()::regnamespace
 """)
-_ANYTHING = text("""
+_SELECT_ANY_RELATION = text("""
 SELECT relname FROM pg_class c
 WHERE relnamespace = current_schema()::regnamespace AND relkind IN ('r', 'p', 'v', 'S')
     AND c.oid NOT IN (SELECT objid FROM pg_depend WHERE classid = c.tableoid AND deptype = 'e')
 ORDER BY relname LIMIT 1
 """)
-"""What extensions have created does not count: hosted databases begin with some."""
+"""Ignores objects of extensions, because a new hosted database already has some."""
 _SET_SEQUENCE = text("SELECT setval(quote_ident(:name)::regclass, :value)")
-_NEW_EPOCH = text("UPDATE facts SET value = gen_random_uuid() WHERE name = 'epoch'")
-"""Whatever Redis holds belongs to another past, so that the next sweep fills it again."""
+_RENEW_EPOCH = text("UPDATE facts SET value = gen_random_uuid() WHERE name = 'epoch'")
+"""A new epoch marks the contents of Redis as stale, so that the workers refill it."""
 
 
 @dataclass(frozen=True, slots=True)
 class Backup:
-    """What a backup says about itself."""
+    """The metadata of a backup."""
 
     release: str
     revision: str
@@ -90,61 +92,62 @@ class Backup:
 
 
 def back_up(url: str, file: IO[bytes]) -> Backup:
-    """Write our tables as they are at one moment; everybody can keep working.
+    """Write a consistent snapshot of our tables, while the site and workers keep running.
 
-    A migration that starts meanwhile waits, without holding up anybody.
+    A migration that starts meanwhile waits, without blocking other sessions.
     Raises: DatabaseUnavailable, ConfigurationError; OSError from the file.
     """
-    with _connected(url) as connection, migrate.kept_as_it_is(connection):
+    with _connect(url) as connection, migrate.kept_as_it_is(connection):
         connection.execution_options(isolation_level="REPEATABLE READ", postgresql_readonly=True)
         revision = migrate.revision_of(connection)
         if revision is None:
             raise ConfigurationError("the database has no tables of ppcfetch: nothing to back up")
         made_at = datetime.now(UTC).isoformat(timespec="seconds")
-        tables, left_out = _sorted_out(connection.execute(_TABLES).all(), revision)
+        tables, left_out = _partition_tables(connection.execute(_SELECT_TABLES).all(), revision)
         rows = 0
         with _compressing(file) as write:
-            about = {"release": version("ppcfetch"), "revision": revision, "made_at": made_at}
-            write(_line({"ppcfetch_backup": FORMAT, **about}))
+            metadata = {"release": version("ppcfetch"), "revision": revision, "made_at": made_at}
+            write(_json_line({"ppcfetch_backup": FORMAT, **metadata}))
             for table in tables:
-                write(_line({"table": table.name, "columns": table.columns}))
+                write(_json_line({"table": table.name, "columns": table.columns}))
                 rows += _copy_out(connection, f"SELECT {table.columns} FROM {table.quoted}", write)  # noqa: S608 -- quoted by the server
                 write(END)
-            # Read last: they count on while tables are copied, and must not be behind any row.
+            # Read sequences last: they advance during the copy, and must not be behind any row.
             sequences = {
                 row.name: row.value
-                for row in connection.execute(_SEQUENCES)
+                for row in connection.execute(_SELECT_SEQUENCES)
                 if row.value is not None and row.of_table not in left_out
             }
-            write(_line({"sequences": sequences, "rows": rows}))
-    return Backup(**about, rows=rows, left_out=left_out)
+            write(_json_line({"sequences": sequences, "rows": rows}))
+    return Backup(**metadata, rows=rows, left_out=left_out)
 
 
 def restore(
     url: str, file: IO[bytes], *, as_drill: bool = False, record: Record = lambda *_: None
 ) -> Backup:
-    """Fill an empty database from a backup, and upgrade it; on any error it stays empty.
+    """Load a backup into an empty database and upgrade it. On any error, it stays empty.
 
-    Sessions and password links end. A drill sends and asks nothing.
+    Sessions and password links are revoked. `as_drill` marks the copy as a rehearsal, which sends
+    no mail or requests. `record` writes the audit entry.
     Raises: DatabaseUnavailable; ConfigurationError if the database is not empty; PpcFetchError if
-    the file is no backup, damaged or of a newer release.
+    the file is not a backup, is damaged, or is from a newer release.
     """
-    with _connected(url) as connection:
-        if (found := connection.scalar(_ANYTHING)) is not None:
+    with _connect(url) as connection:
+        if (relation := connection.scalar(_SELECT_ANY_RELATION)) is not None:
             raise ConfigurationError(
-                f"the database is not empty, it has the table {found}:"
+                f"the database is not empty, it has the table {relation}:"
                 " restore into a new database, or into an empty PPCFETCH_DATA_DIR"
             )
-        with _read(file) as lines:
-            head = _header(lines.readline(WRITE_BYTES))
-            migrate.upgrade_within(connection, to=head.revision)
+        with _open_backup(file) as lines:
+            header = _parse_header(lines.readline(WRITE_BYTES))
+            migrate.upgrade_within(connection, to=header.revision)
             rows, left_out = _copy_all(connection, lines)
-        connection.execute(_NEW_EPOCH)
+        connection.execute(_RENEW_EPOCH)
         migrate.upgrade_within(connection)
-        note_restore(connection, _time_of(head), record, as_drill=as_drill)
-        tables = ", ".join(row.quoted for row in connection.execute(_TABLES))
+        note_restore(connection, _parse_made_at(header), record, as_drill=as_drill)
+        tables = ", ".join(row.quoted for row in connection.execute(_SELECT_TABLES))
         connection.exec_driver_sql(f"ANALYZE {tables}")
-    return replace(head, rows=rows, left_out=left_out)
+    return replace(header, rows=rows, left_out=left_out)
 
 
 def verify(file: IO[bytes]) -> Backup:
@@ -152,13 +155,13 @@ def verify(file: IO[bytes]) -> Backup:
 
     Raises: PpcFetchError if the file is no backup, damaged or of a newer release.
     """
-    with _read(file) as lines:
-        head = _header(lines.readline(WRITE_BYTES))
-        rows, _ = _read_tables(lines, lambda _, blocks: _count(blocks))
-    return replace(head, rows=rows)
+    with _open_backup(file) as lines:
+        header = _parse_header(lines.readline(WRITE_BYTES))
+        rows, _ = _read_tables(lines, lambda _, blocks: _count_rows(blocks))
+    return replace(header, rows=rows)
 
 
-def _sorted_out(
+def _partition_tables(
     tables: Sequence[Row[Any]], revision: str
 ) -> tuple[list[Row[Any]], tuple[str, ...]]:
     """Return the tables to copy, and the names of the others.
@@ -166,13 +169,15 @@ def _sorted_out(
     The schema of another release may have tables that this one does not know, so there we copy all
     that we may read, and the restore decides.
     """
-    knows_all = revision == migrate.head()
-    ours = [one for one in tables if one.name in RIGHTS or (one.readable and not knows_all)]
-    return ours, tuple(one.name for one in tables if one not in ours)
+    is_current = revision == migrate.head()
+    included = [
+        table for table in tables if table.name in RIGHTS or (table.readable and not is_current)
+    ]
+    return included, tuple(table.name for table in tables if table not in included)
 
 
 @contextmanager
-def _connected(url: str) -> Iterator[Connection]:
+def _connect(url: str) -> Iterator[Connection]:
     """Yield a connection without time limits, which commits at the end."""
     engine = maintenance_engine(url)
     with translated(), engine.connect() as connection:
@@ -183,21 +188,21 @@ def _connected(url: str) -> Iterator[Connection]:
 @contextmanager
 def _compressing(file: IO[bytes]) -> Iterator[Callable[[bytes], object]]:
     """Yield a function that writes gzip. GzipFile would write again after the file has failed."""
-    packer = zlib.compressobj(QUICK, wbits=16 + zlib.MAX_WBITS)
-    yield lambda data: file.write(packer.compress(data))
-    file.write(packer.flush())
+    compressor = zlib.compressobj(QUICK, wbits=16 + zlib.MAX_WBITS)
+    yield lambda data: file.write(compressor.compress(data))
+    file.write(compressor.flush())
 
 
 @contextmanager
-def _read(file: IO[bytes]) -> Iterator[gzip.GzipFile]:
-    """Yield the lines of a file, and report whatever its damage causes as damage."""
+def _open_backup(file: IO[bytes]) -> Iterator[gzip.GzipFile]:
+    """Yield the decompressed file, and turn errors caused by corruption into PpcFetchError."""
     lines = gzip.GzipFile(fileobj=file)
     try:
         with lines:
             try:
                 yield lines
             except (PpcFetchError, exc.DBAPIError):
-                while lines.read(WRITE_BYTES):  # The checksum at the end may know a better reason.
+                while lines.read(WRITE_BYTES):  # The checksum may reveal corruption.
                     pass
                 raise
     except gzip.BadGzipFile:
@@ -207,25 +212,25 @@ def _read(file: IO[bytes]) -> Iterator[gzip.GzipFile]:
         raise PpcFetchError(DAMAGED) from None
 
 
-def _header(line: bytes) -> Backup:
-    """Return what the first line says. Raises: PpcFetchError if this release cannot read it."""
-    about = _object(line)
-    if "ppcfetch_backup" not in about:
+def _parse_header(line: bytes) -> Backup:
+    """Parse a backup's first line. Raises: PpcFetchError if this release cannot read it."""
+    metadata = _parse_object(line)
+    if "ppcfetch_backup" not in metadata:
         raise PpcFetchError("this is not a backup of ppcfetch")
-    if not about.keys() >= {"release", "revision", "made_at"}:
+    if not metadata.keys() >= {"release", "revision", "made_at"}:
         raise PpcFetchError(DAMAGED)
-    head = Backup(about["release"], about["revision"], about["made_at"])
-    if about["ppcfetch_backup"] != FORMAT or head.revision not in migrate.revisions():
+    head = Backup(metadata["release"], metadata["revision"], metadata["made_at"])
+    if metadata["ppcfetch_backup"] != FORMAT or head.revision not in migrate.revisions():
         raise PpcFetchError(
             f"the backup was made by a newer release, {head.release} with schema {head.revision}:"
             " restore it with that one"
         )
-    _time_of(head)
+    _parse_made_at(head)
     return head
 
 
-def _time_of(backup: Backup) -> datetime:
-    """Return when a backup was made. Raises: PpcFetchError if its first line does not say."""
+def _parse_made_at(backup: Backup) -> datetime:
+    """Return when a backup was made. Raises: PpcFetchError if the timestamp is invalid."""
     try:
         return datetime.fromisoformat(backup.made_at).astimezone(UTC)
     except (TypeError, ValueError):
@@ -243,49 +248,53 @@ def _copy_out(connection: Connection, query: str, write: Callable[[bytes], objec
 
 def _copy_all(connection: Connection, lines: gzip.GzipFile) -> tuple[int, tuple[str, ...]]:
     """Copy our tables and set our sequences; return the number of rows and what was left out."""
-    tables = {row.name: row for row in connection.execute(_TABLES)}
+    tables = {row.name: row for row in connection.execute(_SELECT_TABLES)}
     names = [table.quoted for table in tables.values()]
     left_out: list[str] = []
-    stored = 0
+    stored_count = 0
 
-    def take(part: Mapping[str, Any], blocks: Iterator[bytes]) -> int:
-        nonlocal stored
-        name, columns = str(part["table"]), _COLUMN.findall(str(part.get("columns")))
+    def load_table(section: Mapping[str, Any], blocks: Iterator[bytes]) -> int:
+        nonlocal stored_count
+        name, columns = str(section["table"]), _COLUMN_PATTERN.findall(str(section.get("columns")))
         if name not in tables:
             left_out.append(name)
-            return _count(blocks)
-        ours = _COLUMN.findall(tables[name].columns)
-        left_out.extend(f"{name}.{column}" for column in columns if column not in ours)
-        places = {column: place for place, column in enumerate(columns) if column in ours}
-        if len(places) < len(columns):
-            blocks = (_fields(block, [*places.values()]) for block in blocks)
-        rows = _copy_in(connection, f"{tables[name].quoted} ({', '.join(places)})", blocks)
-        stored += rows
+            return _count_rows(blocks)
+        our_columns = _COLUMN_PATTERN.findall(tables[name].columns)
+        left_out.extend(f"{name}.{column}" for column in columns if column not in our_columns)
+        indexes = {column: index for index, column in enumerate(columns) if column in our_columns}
+        if len(indexes) < len(columns):
+            blocks = (_select_fields(block, [*indexes.values()]) for block in blocks)
+        rows = _copy_in(connection, f"{tables[name].quoted} ({', '.join(indexes)})", blocks)
+        stored_count += rows
         return rows
 
-    with _without_checks(connection, names):
+    with _without_constraints(connection, names):
         connection.exec_driver_sql(f"TRUNCATE {', '.join(names)}")
-        _, sequences = _read_tables(lines, take)
-    known = {row.name for row in connection.execute(_SEQUENCES)}
+        _, sequences = _read_tables(lines, load_table)
+    our_sequences = {row.name for row in connection.execute(_SELECT_SEQUENCES)}
     for name, value in sequences.items():
-        if name in known:
+        if name in our_sequences:
             connection.execute(_SET_SEQUENCE, {"name": name, "value": value})
         else:
             left_out.append(name)
-    return stored, tuple(left_out)
+    return stored_count, tuple(left_out)
 
 
 def _read_tables(
-    lines: gzip.GzipFile, take: Callable[[Mapping[str, Any], Iterator[bytes]], int]
+    lines: gzip.GzipFile, load_table: Callable[[Mapping[str, Any], Iterator[bytes]], int]
 ) -> tuple[int, dict[str, int]]:
-    """Give each table to a function that counts its rows; return their sum and the sequences."""
+    """Pass each table to `load_table`, which counts its rows. Return total rows and sequences."""
     rows = 0
-    while "table" in (part := _object(lines.readline(WRITE_BYTES))):
-        rows += take(part, _blocks(lines))
+    while "table" in (section := _parse_object(lines.readline(WRITE_BYTES))):
+        rows += load_table(section, _read_blocks(lines))
     # Only a read beyond the last line makes gzip compare its checksum.
-    if lines.read(1) or part.get("rows") != rows or not isinstance(part.get("sequences"), dict):
+    if (
+        lines.read(1)
+        or section.get("rows") != rows
+        or not isinstance(section.get("sequences"), dict)
+    ):
         raise PpcFetchError(DAMAGED)
-    return rows, part["sequences"]
+    return rows, section["sequences"]
 
 
 def _copy_in(connection: Connection, target: str, blocks: Iterator[bytes]) -> int:
@@ -297,21 +306,21 @@ def _copy_in(connection: Connection, target: str, blocks: Iterator[bytes]) -> in
         return cursor.rowcount
 
 
-def _count(blocks: Iterator[bytes]) -> int:
+def _count_rows(blocks: Iterator[bytes]) -> int:
     return sum(block.count(b"\n") for block in blocks)
 
 
-def _fields(block: bytes, places: Sequence[int]) -> bytes:
+def _select_fields(block: bytes, indexes: Sequence[int]) -> bytes:
     """Return rows with only some of their fields. COPY escapes tabs and line ends in values."""
     rows = (row.split(b"\t") for row in block.split(b"\n")[:-1])
     try:
-        return b"".join(b"\t".join(row[place] for place in places) + b"\n" for row in rows)
+        return b"".join(b"\t".join(row[index] for index in indexes) + b"\n" for row in rows)
     except IndexError:
         raise PpcFetchError(DAMAGED) from None
 
 
-def _blocks(lines: gzip.GzipFile) -> Iterator[bytes]:
-    """Yield the rows of one table, many at once."""
+def _read_blocks(lines: gzip.GzipFile) -> Iterator[bytes]:
+    """Yield the rows of one table, in blocks of about `WRITE_BYTES`."""
     block: list[bytes] = []
     size = 0
     while (line := lines.readline()) != END:
@@ -326,9 +335,9 @@ def _blocks(lines: gzip.GzipFile) -> Iterator[bytes]:
 
 
 @contextmanager
-def _without_checks(connection: Connection, tables: Any) -> Iterator[None]:
-    """Let rows arrive in any order and as they are, without triggers; then check them."""
-    keys = connection.execute(_FOREIGN_KEYS).all()
+def _without_constraints(connection: Connection, tables: Any) -> Iterator[None]:
+    """Suspend foreign keys and triggers, so rows load unchanged in any order; then validate."""
+    keys = connection.execute(_SELECT_FOREIGN_KEYS).all()
     for key in keys:
         connection.exec_driver_sql(f"ALTER TABLE {key.on_table} DROP CONSTRAINT {key.name}")
     for table in tables:
@@ -342,11 +351,11 @@ def _without_checks(connection: Connection, tables: Any) -> Iterator[None]:
         )
 
 
-def _line(value: Mapping[str, object]) -> bytes:
+def _json_line(value: Mapping[str, object]) -> bytes:
     return json.dumps(value).encode() + b"\n"
 
 
-def _object(line: bytes) -> dict[str, Any]:
+def _parse_object(line: bytes) -> dict[str, Any]:
     try:
         value = json.loads(line)
     except ValueError:

@@ -1,4 +1,4 @@
-"""Repeat a step while PostgreSQL is only slow or locked, as on a busy machine."""
+"""Retry an operation while PostgreSQL is merely slow or locked, as on a busy machine."""
 
 import time
 from collections.abc import Callable
@@ -13,7 +13,7 @@ from ppcfetch.infrastructure.database.connection import NoAnswer
 from ppcfetch.words import duration
 
 _BACKOFF_SECONDS = 1.0
-_SIGNS_OF_LOAD = (
+_OVERLOAD_ERRORS = (
     NoAnswer,
     errors.ConnectionTimeout,
     errors.DeadlockDetected,
@@ -27,17 +27,17 @@ _SIGNS_OF_LOAD = (
 def retry_while_busy(
     step: Callable[[], object], *, patience: timedelta, say: Callable[[str], None]
 ) -> None:
-    """Run a step that is safe to repeat, and repeat the step after a timeout or a deadlock.
+    """Run an idempotent `step`, retrying after timeouts and deadlocks. `say` reports each retry.
 
-    Other errors, such as a wrong password or a full disk, are raised at once.
-    Raises: DatabaseUnavailable with the last cause, when the patience has run out.
+    Other errors, such as a wrong password or a full disk, are raised immediately.
+    Raises: DatabaseUnavailable with the last cause, once `patience` has elapsed.
     """
     deadline = time.monotonic() + patience.total_seconds()
     while True:
         try:
             step()
         except DatabaseUnavailable as error:
-            if not _is_from_load(error):
+            if not _is_caused_by_overload(error):
                 raise
             if time.monotonic() >= deadline:
                 raise DatabaseUnavailable(
@@ -49,7 +49,7 @@ def retry_while_busy(
             return
 
 
-def _is_from_load(error: BaseException | None) -> bool:
-    while error is not None and not isinstance(error, _SIGNS_OF_LOAD):
+def _is_caused_by_overload(error: BaseException | None) -> bool:
+    while error is not None and not isinstance(error, _OVERLOAD_ERRORS):
         error = error.__cause__ or error.__context__
     return error is not None

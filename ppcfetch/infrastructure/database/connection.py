@@ -1,10 +1,11 @@
-"""The driver's connection, with a deadline of our own and with settings that survive a pooler.
+"""A psycopg connection with a client-side timeout, whose settings also work behind a pooler.
 
-The server's time limits do not work while it is frozen, and neither do those of TCP, since its
-kernel still acknowledges every packet.
+All engines in `engine` use it. The timeout is needed because a frozen server enforces no time
+limits, and TCP timeouts do not fire either, since its kernel still acknowledges every packet.
 
-A pooler is recognised by a process ID that is not the session's. Behind one, no statements are
-prepared, and time limits and role are set in each transaction, at the cost of a round trip.
+A connection pooler, such as PgBouncer, may run each transaction in a different server session.
+Behind a pooler, no statements are prepared, and the settings and role are applied in each
+transaction, at the cost of a round trip.
 """
 
 from collections.abc import Iterator, Mapping
@@ -20,35 +21,38 @@ from psycopg.pq import TransactionStatus
 Result = TypeVar("Result")
 
 PROMPT_SECONDS = 5
-"""For connecting, and for statements that give the server nothing to do."""
+"""The timeout for connecting and for trivial statements, such as a ping."""
 
 _TRANSACTION_TIMEOUT_SINCE = 170_000
-_NO_SLOT = (
+_SERVER_FULL_MESSAGES = (
     "too many connections",
     "too many clients",
     "connection slots",
     "no more connections",
     "client connections exceeded",
 )
-"""What a full PostgreSQL or PgBouncer says. Errors of connecting have no SQLSTATE, so `doctor` asks
-for English messages."""
+"""The errors of a PostgreSQL or PgBouncer with too many clients. Connection errors have no
+SQLSTATE, which is why `ppcfetch doctor` asks for English server messages."""
 
-_SERVER = b"SELECT pg_backend_pid(), extract(epoch FROM pg_postmaster_start_time())"
-_AT_WORK = b"""
+_SELECT_PID_AND_START = b"SELECT pg_backend_pid(), extract(epoch FROM pg_postmaster_start_time())"
+# True if the server has not restarted, and our session is active or was so within ten seconds.
+# Behind a pooler, any other session of our login counts.
+_IS_BACKEND_ACTIVE = b"""
 SELECT extract(epoch FROM pg_postmaster_start_time()) = %(started)s AND EXISTS (
     SELECT FROM pg_stat_activity
     WHERE (pid = %(pid)s OR %(is_pooled)s) AND pid <> pg_backend_pid() AND usename = session_user
         AND (state IN ('active', 'disabled') OR state_change > now() - interval '10 seconds')
 )
 """
-# Taking a role changes the meaning of "$user". One that may not read yet would lock everybody out.
-_TRY_ROLE = b"""
+# Returns no row if we may not use the role, or if it cannot read our tables yet. Otherwise returns
+# the search path with "$user" resolved, because switching roles changes what that means.
+_TRY_SET_ROLE = b"""
 SELECT replace(current_setting('search_path'), '"$user"', quote_ident(session_user)),
     set_config('role', %(role)s, true)
 WHERE pg_has_role(to_regrole(%(role)s), 'MEMBER')
     AND has_table_privilege(to_regrole(%(role)s), to_regclass('domains'), 'SELECT') IS NOT FALSE
 """
-_FREE_SLOTS = b"""
+_COUNT_FREE_SLOTS = b"""
 SELECT least(
     current_setting('max_connections')::int
         - current_setting('superuser_reserved_connections')::int - count(*),
@@ -60,26 +64,27 @@ SELECT least(
 """
 
 _failed_at: dict[tuple[str, str], float] = {}
-"""By host and port, for all pools of the process: each try of a frozen host costs seconds."""
-_awaited: dict[int, tuple[float, str]] = {}
-"""Since when each waiting connection has heard nothing, and from which host."""
+"""When each (host, port) last failed. All pools share it: trying a frozen host costs seconds."""
+_pending_waits: dict[int, tuple[float, str]] = {}
+"""The start time and host of each wait for a response, by the connection's `id()`."""
 
 
 class NoAnswer(psycopg.OperationalError):
-    """The server was silent for too long, and the connection is closed."""
+    """The server did not respond in time, and the connection was closed."""
 
 
 class GuardedConnection(psycopg.Connection[Any]):
-    """A connection that gives up on a silent server, and leaves nothing behind in a pooler."""
+    """A connection that times out on a frozen server and leaves no session state in a pooler."""
 
     max_silence: float = PROMPT_SECONDS
+    """The seconds without a response after which `NoAnswer` is raised."""
     is_patient = False
-    """Wait longer, for as long as a second connection sees the server at work."""
+    """Whether to wait beyond `max_silence` while a second connection sees the session working."""
     is_pooled = False
-    """Each transaction may run in another session, which others use before and after it."""
+    """Whether the connection goes through a pooler, and so shares sessions with other clients."""
     channels: frozenset[str] = frozenset()
-    """Those that it listens to."""
-    _local_settings = b""
+    """The channels on which this connection has run LISTEN."""
+    _settings_sql = b""
     _server_started: object = None
     _parameters: Mapping[str, Any]
 
@@ -87,8 +92,8 @@ class GuardedConnection(psycopg.Connection[Any]):
     def open(
         cls, parameters: Mapping[str, Any], settings: Mapping[str, str], role: str | None = None
     ) -> "GuardedConnection":
-        """Connect, and apply the settings and, where we may take it, the role."""
-        connection = cls._to_first_host(parameters)
+        """Connect, apply the settings, and switch to `role` if that is permitted."""
+        connection = cls._connect_to_any_host(parameters)
         try:
             connection._configure(settings, role)  # noqa: SLF001 - our own class
         except psycopg.Error as error:
@@ -106,136 +111,142 @@ class GuardedConnection(psycopg.Connection[Any]):
     def cursor(self, *args: Any, **options: Any) -> Any:
         """Return a cursor; behind a pooler, first give a new transaction its settings."""
         if (
-            self._local_settings
+            self._settings_sql
             and not self.autocommit
             and self.pgconn.transaction_status == TransactionStatus.IDLE
         ):
-            super().cursor().execute(self._local_settings)
+            super().cursor().execute(self._settings_sql)
         return super().cursor(*args, **options)
 
     @contextmanager
     def pipeline(self) -> Iterator[psycopg.Pipeline]:
-        """Begin a pipeline, after the settings: within one, the driver hears of them too late."""
-        if self._local_settings:
+        """Apply the settings before a pipeline, in which the transaction status lags behind."""
+        if self._settings_sql:
             self.cursor().close()
         with super().pipeline() as pipeline:
             yield pipeline
 
     def wait(self, gen: PQGen[Result], *args: Any, **options: Any) -> Result:
-        """Wait for the server, as every call of the driver does. Raises: NoAnswer."""
+        """Add the timeout to psycopg's wait, which all its calls use. Raises: NoAnswer."""
         try:
-            waits_for = next(gen)
-        except StopIteration as end:  # as for most rows of a COPY, which have already arrived
-            return end.value  # type: ignore[no-any-return]
+            wait_state = next(gen)
+        except StopIteration as stop:  # as for most rows of a COPY, which have already arrived
+            return stop.value  # type: ignore[no-any-return]
         try:
-            return super().wait(self._with_deadline(gen, waits_for), *args, **options)
+            return super().wait(self._with_deadline(gen, wait_state), *args, **options)
         except NoAnswer:
             _failed_at[self._host] = monotonic()
             self.pgconn.finish()
             raise
         finally:
-            _awaited.pop(id(self), None)
+            _pending_waits.pop(id(self), None)
 
     def ping(self) -> None:
-        """Raise an error of the driver unless the server answers promptly."""
-        with self._promptly():
+        """Raise a psycopg error unless the server responds within `PROMPT_SECONDS`."""
+        with self._short_timeout():
             self.execute(b"")
 
     def free_slots(self) -> int:
         """Return how many more connections the server would accept from our login."""
-        with self._promptly():
-            return int(self.execute(_FREE_SLOTS).fetchall()[0][0])
+        with self._short_timeout():
+            return int(self.execute(_COUNT_FREE_SLOTS).fetchall()[0][0])
 
     @classmethod
-    def _to_first_host(cls, parameters: Mapping[str, Any]) -> "GuardedConnection":
-        """Connect to the first suitable host, trying those last that have failed last."""
+    def _connect_to_any_host(cls, parameters: Mapping[str, Any]) -> "GuardedConnection":
+        """Connect to the first suitable host, trying the most recently failed hosts last."""
         names, ports = (str(parameters.get(key, "")).split(",") for key in ("host", "port"))
         hosts: list[tuple[str, str]] = []
         ordered = dict(parameters)
         if len(names) == len(ports) > 1 and "hostaddr" not in parameters:
-            given = [(name, port or "5432") for name, port in zip(names, ports, strict=True)]
-            hosts = sorted(given, key=lambda host: _failed_at.get(host, 0))
+            pairs = [(name, port or "5432") for name, port in zip(names, ports, strict=True)]
+            hosts = sorted(pairs, key=lambda host: _failed_at.get(host, 0))
             ordered["host"], ordered["port"] = map(",".join, zip(*hosts, strict=True))
-        made = cls.connect(**ordered, autocommit=True)
-        made._parameters = parameters  # noqa: SLF001 - our own class
-        if (host := made._host) in hosts:  # noqa: SLF001 - our own class
+        connection = cls.connect(**ordered, autocommit=True)
+        connection._parameters = parameters  # noqa: SLF001 - our own class
+        if (host := connection._host) in hosts:  # noqa: SLF001 - our own class
+            # Hosts are tried in order, so all before the connected one have failed.
             _failed_at.update(dict.fromkeys(hosts[: hosts.index(host)], monotonic()))
-        return made
+        return connection
 
     @property
     def _host(self) -> tuple[str, str]:
         return self.info.host, str(self.info.port)
 
     def _configure(self, settings: Mapping[str, str], role: str | None) -> None:
-        ((process, self._server_started),) = self.execute(_SERVER)
-        # A pooler greets with a process ID of its own invention.
-        self.is_pooled = process != self.info.backend_pid
-        wanted = dict(settings)
+        """Apply the settings and role, or behind a pooler save their SQL for each transaction."""
+        ((session_pid, self._server_started),) = self.execute(_SELECT_PID_AND_START)
+        # A pooler reports a made-up process ID in its handshake.
+        self.is_pooled = session_pid != self.info.backend_pid
+        to_apply = dict(settings)
         if self.info.server_version < _TRANSACTION_TIMEOUT_SINCE:
-            wanted.pop("transaction_timeout", None)
+            to_apply.pop("transaction_timeout", None)
         if role:
             errors = psycopg.errors
             with suppress(errors.InvalidParameterValue, errors.InsufficientPrivilege):
-                for path, _ in self.execute(_TRY_ROLE, {"role": role}):
-                    wanted |= {"search_path": path, "role": role}
-        if self.is_pooled and "default_transaction_read_only" in wanted:
-            wanted["transaction_read_only"] = wanted["default_transaction_read_only"]
+                for path, _ in self.execute(_TRY_SET_ROLE, {"role": role}):
+                    to_apply |= {"search_path": path, "role": role}
+        if self.is_pooled and "default_transaction_read_only" in to_apply:
+            to_apply["transaction_read_only"] = to_apply["default_transaction_read_only"]
         call = sql.SQL("set_config({}, {}, {})")
-        calls = (call.format(name, value, self.is_pooled) for name, value in wanted.items())
+        calls = (call.format(name, value, self.is_pooled) for name, value in to_apply.items())
         statement = b"SELECT " + sql.SQL(", ").join(calls).as_bytes(self)
         if self.is_pooled:
             self.prepare_threshold = None
-            self._local_settings = statement
+            self._settings_sql = statement
         else:
             self.execute(statement)
 
     @contextmanager
-    def _promptly(self) -> Iterator[None]:
-        usual, self.max_silence = self.max_silence, PROMPT_SECONDS
+    def _short_timeout(self) -> Iterator[None]:
+        previous, self.max_silence = self.max_silence, PROMPT_SECONDS
         self.autocommit = True
         yield  # After an error the pool discards the connection.
         self.autocommit = False
-        self.max_silence = usual
+        self.max_silence = previous
 
-    def _with_deadline(self, steps: PQGen[Result], waits_for: Any) -> PQGen[Result]:
-        """Pass the driver's steps on; it reports several times a second that nothing has come."""
+    def _with_deadline(self, steps: PQGen[Result], wait_state: Any) -> PQGen[Result]:
+        """Wrap psycopg's I/O generator to raise NoAnswer after `max_silence`.
+
+        While nothing arrives, psycopg sends in a false `ready` several times a second.
+        """
         silent_since = None
         try:
             while True:
-                ready = yield waits_for
+                ready = yield wait_state
                 if ready:
                     silent_since = None
                 elif silent_since is None:
                     silent_since = monotonic()
-                    _awaited[id(self)] = silent_since, ":".join(self._host)
+                    _pending_waits[id(self)] = silent_since, ":".join(self._host)
                 elif monotonic() - silent_since > self.max_silence:
-                    if not (self.is_patient and self._is_server_at_work()):
+                    if not (self.is_patient and self._is_backend_active()):
                         host = ":".join(self._host)
                         raise NoAnswer(f"{host} was silent for {self.max_silence:g} s")
                     silent_since = None
-                waits_for = steps.send(ready)
-        except StopIteration as end:
-            return end.value  # type: ignore[no-any-return]
+                wait_state = steps.send(ready)
+        except StopIteration as stop:
+            return stop.value  # type: ignore[no-any-return]
 
-    def _is_server_at_work(self) -> bool:
-        ours = {
+    def _is_backend_active(self) -> bool:
+        """Check on our session through a second connection. A full server counts as active."""
+        parameters = {
             "started": self._server_started,
             "pid": self.info.backend_pid,
             "is_pooled": self.is_pooled,
         }
         try:
-            with self._to_first_host(self._parameters) as other:
-                return bool(other.execute(_AT_WORK, ours).fetchall()[0][0])
+            with self._connect_to_any_host(self._parameters) as probe:
+                return bool(probe.execute(_IS_BACKEND_ACTIVE, parameters).fetchall()[0][0])
         except psycopg.OperationalError as error:
             return has_no_slot(error)
 
 
 def longest_wait() -> str:
-    """Say for which server this process has waited longest; empty if for none."""
-    since, host = min(_awaited.copy().values(), default=(0, ""))
+    """Describe this process's longest pending wait for a server; empty if there is none."""
+    since, host = min(_pending_waits.copy().values(), default=(0, ""))
     return host and f"{host} has not answered for {monotonic() - since:.0f} s"
 
 
 def has_no_slot(error: Exception) -> bool:
     """Return whether the server or a pooler refused a connection because it has too many."""
-    return any(words in str(error) for words in _NO_SLOT)
+    return any(message in str(error) for message in _SERVER_FULL_MESSAGES)

@@ -1,6 +1,6 @@
-"""The driver below SQLAlchemy, for pipelines and for statements that run very often.
+"""Direct access to the psycopg driver, for pipelines and for statements that run very often.
 
-A statement costs the driver a fifth of what it costs through SQLAlchemy.
+Running a statement through psycopg costs a fifth of running it through SQLAlchemy.
 """
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
@@ -14,34 +14,33 @@ from sqlalchemy import Connection, Engine, PoolProxiedConnection, exc
 from ppcfetch.infrastructure.database.connection import PROMPT_SECONDS, GuardedConnection
 
 Raw: TypeAlias = psycopg.Connection[Any]
-"""The driver's connection."""
 Cursor: TypeAlias = psycopg.Cursor[Any]
-"""Rows of a statement, by the names of their columns."""
+"""A cursor whose rows are named tuples, as `ask` returns it."""
 
 
 @contextmanager
 def driver(connection: Connection) -> Iterator[Raw]:
-    """Lend the driver's connection inside SQLAlchemy's transaction.
+    """Yield the psycopg connection behind a SQLAlchemy connection, in the same transaction.
 
-    Errors of the driver are raised as those of SQLAlchemy, which `translated` understands. A broken
-    connection does not return to the pool.
+    psycopg's errors are raised as SQLAlchemy's, which `translated` in `engine` understands. A
+    broken connection is not returned to the pool.
     """
-    raw = _raw(connection.connection.driver_connection)
-    with _errors_of_sqlalchemy(raw, connection.invalidate):
+    raw = _as_psycopg(connection.connection.driver_connection)
+    with _as_sqlalchemy_errors(raw, connection.invalidate):
         yield raw
 
 
 @contextmanager
 def lent(engine: Engine) -> Iterator[Raw]:
-    """Lend a connection of the pool without SQLAlchemy; errors are those of `driver`.
+    """Yield a psycopg connection from the engine's pool. Errors are raised as in `driver`.
 
-    Each statement is its own transaction. Behind a pooler, where time limits exist only within
-    a transaction, all are in one.
+    Statements run in autocommit mode. Behind a pooler such as PgBouncer, where our timeouts apply
+    only within a transaction, the whole block is one transaction instead.
     """
-    taken = _borrowed(engine)
+    proxy = _check_out(engine)
     try:
-        raw = _raw(taken.driver_connection)
-        with _errors_of_sqlalchemy(raw, taken.invalidate):
+        raw = _as_psycopg(proxy.driver_connection)
+        with _as_sqlalchemy_errors(raw, proxy.invalidate):
             is_pooled = isinstance(raw, GuardedConnection) and raw.is_pooled
             raw.autocommit = not is_pooled
             try:
@@ -53,34 +52,34 @@ def lent(engine: Engine) -> Iterator[Raw]:
                     raw.rollback()
                     raw.autocommit = False
     finally:
-        if taken.is_valid:
-            taken.close()
+        if proxy.is_valid:
+            proxy.close()
 
 
 @contextmanager
 def patient(raw: Raw) -> Iterator[None]:
-    """Wait for long statements for as long as the server is seen to work on them."""
+    """Inside the block, extend the client-side timeout while the server is still working."""
     if not isinstance(raw, GuardedConnection):
         yield
         return
-    before, raw.is_patient = raw.is_patient, True
+    previous, raw.is_patient = raw.is_patient, True
     try:
         yield
     finally:
-        raw.is_patient = before
+        raw.is_patient = previous
 
 
 @contextmanager
 def impatient(raw: Raw) -> Iterator[None]:
-    """Give up on a silent server soon, for statements that give it almost nothing to do."""
+    """Inside the block, use a short client-side timeout. This suits trivial statements."""
     if not isinstance(raw, GuardedConnection):
         yield
         return
-    before, raw.max_silence = raw.max_silence, PROMPT_SECONDS
+    previous, raw.max_silence = raw.max_silence, PROMPT_SECONDS
     try:
         yield
     finally:
-        raw.max_silence = before
+        raw.max_silence = previous
 
 
 def ask(raw: Raw, statement: bytes, values: Mapping[str, object]) -> Cursor:
@@ -89,7 +88,10 @@ def ask(raw: Raw, statement: bytes, values: Mapping[str, object]) -> Cursor:
 
 
 def array(values: Iterable[str | int | None]) -> str:
-    """Write an array for a statement that casts it; the driver takes much longer for a list."""
+    """Format a PostgreSQL array literal: `["a", 1, None]` becomes `{"a",1,NULL}`.
+
+    The statement must cast it. This is much faster than letting psycopg adapt a list.
+    """
     items = [
         '"' + value.replace("\\", "\\\\").replace('"', '\\"') + '"'
         if isinstance(value, str)
@@ -101,8 +103,8 @@ def array(values: Iterable[str | int | None]) -> str:
     return "{" + ",".join(items) + "}"
 
 
-def _borrowed(engine: Engine) -> PoolProxiedConnection:
-    """Return a connection of the pool; here SQLAlchemy does not translate the driver's errors."""
+def _check_out(engine: Engine) -> PoolProxiedConnection:
+    """Take a connection from the pool. `raw_connection` does not wrap psycopg's errors itself."""
     try:
         return engine.raw_connection()
     except psycopg.Error as error:
@@ -111,14 +113,14 @@ def _borrowed(engine: Engine) -> PoolProxiedConnection:
         ) from error
 
 
-def _raw(connection: object) -> Raw:
+def _as_psycopg(connection: object) -> Raw:
     if not isinstance(connection, psycopg.Connection):
         raise TypeError(f"expected a connection of psycopg, not {type(connection).__name__}")
     return connection
 
 
 @contextmanager
-def _errors_of_sqlalchemy(raw: Raw, invalidate: Callable[[], None]) -> Iterator[None]:
+def _as_sqlalchemy_errors(raw: Raw, invalidate: Callable[[], None]) -> Iterator[None]:
     try:
         yield
     except psycopg.Error as error:

@@ -1,6 +1,9 @@
-"""A connection pool that gives idle connections back, and makes do on a server with few slots.
+"""A connection pool that closes idle connections and copes with a low `max_connections`.
 
-SQLAlchemy's pool keeps a connection either forever or, as overflow, for a single transaction.
+SQLAlchemy's own pool keeps a connection either forever or, as overflow, for a single transaction.
+
+A server is "crowded" when it has few or no free connection slots. Threads then wait briefly for a
+returned connection before opening another, and extra connections are closed after one use.
 """
 
 from collections import deque
@@ -17,16 +20,16 @@ from ppcfetch.infrastructure.database.connection import GuardedConnection, has_n
 
 IDLE_SECONDS = 5.0
 RESERVED_SLOTS = 6
-"""The server's last slots are for the first connection of each pool, and for commands."""
+"""This many server slots are left for each pool's first connection and for CLI commands."""
 _CROWDED_SECONDS = 10.0
-"""For this long after meeting a full server, threads take turns before they connect."""
-_TURNS = 8
-"""How often a thread tries a full server before its time is up."""
+"""How long a server counts as crowded after it was found full or nearly full."""
+_MAX_CONNECT_TRIES = 8
+"""How often a thread tries to connect to a full server within the pool's timeout."""
 _SINGLE_USE = "single_use"
 
 
 class ElasticPool(Pool):
-    """Up to `pool_size` connections, of which one stays open when nothing happens."""
+    """A pool of up to `pool_size` connections, which shrinks to one when idle."""
 
     def __init__(  # noqa: PLR0917 - `create_engine` passes on no keyword-only argument
         self,
@@ -43,62 +46,68 @@ class ElasticPool(Pool):
         them before it opens another.
         """
         super().__init__(creator, **options)
-        self._size = pool_size
+        self._max_size = pool_size
         self._timeout = timeout
         self._idle_seconds = idle_seconds
         self._growth_delay = growth_delay
         self._options = options
         self._changed = Condition()
+        # Pairs of (time returned, connection), oldest first.
         self._idle: deque[tuple[float, ConnectionPoolEntry]] = deque()
-        self._count = 0
-        self._waiting = 0
+        self._open_count = 0
+        self._waiters = 0
         self._crowded_until = 0.0
-        self._timer: Timer | None = None
+        self._trim_timer: Timer | None = None
         self._is_disposed = False
 
     def size(self) -> int:
-        """Return how many connections there may be."""
-        return self._size
+        """Return the maximum number of connections."""
+        return self._max_size
 
     def checkedout(self) -> int:
         """Return how many connections are in use."""
-        return self._count - len(self._idle)
+        return self._open_count - len(self._idle)
 
     def status(self) -> str:
-        """Describe the pool in the words of SQLAlchemy's."""
-        return f"Pool size: {self._size} Current Checked out connections: {self.checkedout()}"
+        """Describe the pool in the same format as SQLAlchemy's own pool."""
+        return f"Pool size: {self._max_size} Current Checked out connections: {self.checkedout()}"
 
     def recreate(self) -> "ElasticPool":
         """Return an empty pool with the same arguments and listeners."""
         options = self._options.copy()
         options.update(_dispatch=self.dispatch, growth_delay=self._growth_delay)
-        return ElasticPool(self._creator, self._size, self._timeout, self._idle_seconds, **options)
+        return ElasticPool(
+            self._creator, self._max_size, self._timeout, self._idle_seconds, **options
+        )
 
     def dispose(self) -> None:
-        """Close the idle connections, and from now on each that is given back."""
+        """Close idle connections now, and the others when they are returned."""
         with self._changed:
             self._is_disposed = True
-            if self._timer:
-                self._timer.cancel()
-                self._timer = None
+            if self._trim_timer:
+                self._trim_timer.cancel()
+                self._trim_timer = None
             while self._idle:
                 self._discard(self._idle.pop()[1])
 
     def _do_get(self) -> ConnectionPoolEntry:
+        """Check out the most recently used idle connection, or open a new one."""
         deadline = monotonic() + self._timeout
         while True:
             with self._changed:
                 if monotonic() < self._crowded_until:
-                    self._changed.wait_for(lambda: self._idle, self._timeout / _TURNS)
-                elif self._growth_delay and self._count > 1 and len(self._idle) <= self._waiting:
-                    self._waiting += 1
+                    self._changed.wait_for(lambda: self._idle, self._timeout / _MAX_CONNECT_TRIES)
+                elif (
+                    self._growth_delay and self._open_count > 1 and len(self._idle) <= self._waiters
+                ):
+                    self._waiters += 1
                     self._changed.wait(self._growth_delay)
-                    self._waiting -= 1
-                if not self._changed.wait_for(self._has_room, deadline - monotonic()):
+                    self._waiters -= 1
+                if not self._changed.wait_for(self._has_capacity, deadline - monotonic()):
                     raise exc.TimeoutError(self.status())
                 if self._idle:
                     return self._idle.pop()[1]
-                self._count += 1
+                self._open_count += 1
             try:
                 return self._open()
             except psycopg.OperationalError as error:
@@ -108,7 +117,7 @@ class ElasticPool(Pool):
 
     def _do_return_conn(self, record: ConnectionPoolEntry) -> None:
         with self._changed:
-            is_single_use = record.info.pop(_SINGLE_USE, False) and self._count > 1
+            is_single_use = record.info.pop(_SINGLE_USE, False) and self._open_count > 1
             if is_single_use or self._is_disposed or record.dbapi_connection is None:
                 self._discard(record)
                 return
@@ -116,11 +125,11 @@ class ElasticPool(Pool):
             self._changed.notify()
             self._schedule_trim()
 
-    def _has_room(self) -> bool:
-        return bool(self._idle) or self._count < self._size
+    def _has_capacity(self) -> bool:
+        return bool(self._idle) or self._open_count < self._max_size
 
     def _open(self) -> ConnectionPoolEntry:
-        """Fill a place that was already counted."""
+        """Open a connection that `_open_count` already includes, and check for crowding."""
         record = None
         try:
             record = self._create_connection()
@@ -128,7 +137,7 @@ class ElasticPool(Pool):
             if record is None:
                 self._discard(None)
         raw = record.driver_connection
-        if self._count > 1 and isinstance(raw, GuardedConnection) and not raw.is_pooled:
+        if self._open_count > 1 and isinstance(raw, GuardedConnection) and not raw.is_pooled:
             try:
                 is_crowded = raw.free_slots() < RESERVED_SLOTS
             except psycopg.Error:
@@ -143,20 +152,21 @@ class ElasticPool(Pool):
         if record is not None:
             record.close()
         with self._changed:
-            self._count -= 1
+            self._open_count -= 1
             self._changed.notify()
 
     def _schedule_trim(self) -> None:
-        if self._timer is None and len(self._idle) > 1:
+        if self._trim_timer is None and len(self._idle) > 1:
             timer = Timer(self._idle[0][0] + self._idle_seconds - monotonic(), self._trim)
             timer.daemon = True
             with suppress(RuntimeError):  # The interpreter is ending.
                 timer.start()
-                self._timer = timer
+                self._trim_timer = timer
 
     def _trim(self) -> None:
+        """Close the connections that have been idle for too long, but keep one."""
         with self._changed:
             while len(self._idle) > 1 and monotonic() - self._idle[0][0] >= self._idle_seconds:
                 self._discard(self._idle.popleft()[1])
-            self._timer = None
+            self._trim_timer = None
             self._schedule_trim()

@@ -1,4 +1,8 @@
-"""Connections to PostgreSQL with time limits, in UTC, and the errors that they raise."""
+"""Create SQLAlchemy engines for PostgreSQL, with timeouts and in UTC, and translate errors.
+
+`make_engine` is for normal work, and `maintenance_engine` for migrations and backups. Callers wrap
+their queries in `translated`, so that an outage raises `DatabaseUnavailable`.
+"""
 
 import math
 import re
@@ -35,15 +39,15 @@ __all__ = [
 ]
 
 READER_ROLE = "ppcfetch_reader"
-"""May read what pages show, and no secrets; `db upgrade` creates it."""
+"""The role that may read what web pages show, but no secrets. `db upgrade` creates it."""
 
 DRIVER = "postgresql+psycopg"
-_POOL_WAIT = timedelta(seconds=5)
+_POOL_TIMEOUT = timedelta(seconds=5)
 _READERS_GROWTH_DELAY = 0.25
-"""Seconds. A further connection must plan every statement again, and takes the server 10 MiB."""
-_MAINTENANCE_SILENCE = timedelta(seconds=15)
-_MIN_LOCK_WAIT = timedelta(seconds=1)
-_MIN_STATEMENT = timedelta(seconds=2)
+"""Seconds to wait before adding a connection, which replans all statements and takes 10 MiB."""
+_MAINTENANCE_TIMEOUT = timedelta(seconds=15)
+_MIN_LOCK_TIMEOUT = timedelta(seconds=1)
+_MIN_STATEMENT_TIMEOUT = timedelta(seconds=2)
 
 _READER_SETTINGS = {"default_transaction_read_only": "on"}
 _COMMON_SETTINGS = {
@@ -58,45 +62,45 @@ _COMMON_SETTINGS = {
     "standard_conforming_strings": "on",
     "timezone": "UTC",
 }
-"""What statements and the driver rely on, whatever a server, database, role or PGOPTIONS says."""
+"""Our SQL and psycopg rely on these, so they override server, database, role and PGOPTIONS."""
 _MAINTENANCE_SETTINGS = _COMMON_SETTINGS | {
     "idle_in_transaction_session_timeout": "0",
     "lock_timeout": "0",
     "statement_timeout": "0",
     "transaction_timeout": "0",
 }
-"""The server ends no long copy."""
-_HOST_LIST = re.compile(
+"""Server-side timeouts are off, so that a long COPY is not cancelled."""
+_MULTI_HOST_URL_PATTERN = re.compile(
     r"(?P<login>[\w+]+://(?:[^@]*@)?)(?P<hosts>[^@/?,]*,[^@/?]*)(?P<rest>[^@]*)"
 )
-_HOST = re.compile(r"(?:\[(?P<ipv6>[^]]+)]|(?P<name>[^:]+))(?::(?P<port>[0-9]+))?")
-_ATTEMPT = re.compile(
+_HOST_PATTERN = re.compile(r"(?:\[(?P<ipv6>[^]]+)]|(?P<name>[^:]+))(?::(?P<port>[0-9]+))?")
+_HOST_ERROR_PATTERN = re.compile(
     r"^- host: '(.*?)', port: '?(\d+)'?, hostaddr: \S+: (?:.*failed: )?(.*)", re.MULTILINE
 )
 """A line of the driver's error after it has tried several hosts."""
-_REST_SECONDS = 1.0
+_PING_AFTER_SECONDS = 1.0
 _USED_AT = "used_at"
-_SETTINGS = "ppcfetch_settings"
+_SETTINGS_KEY = "ppcfetch_settings"
 """The execution option that holds what each connection of an engine sets at its start."""
-_IN_FORCE = text("""
+_SELECT_SETTINGS = text("""
 SELECT lower(name) AS name, setting FROM pg_settings WHERE lower(name) = ANY(:names)
 """)
 
-_AWAY_CLASSES = frozenset({"08", "53", "57", "58"})
-"""SQLSTATE classes: connection, resources, operator or timeout, system. 57 holds 57014, 57P01."""
+_UNAVAILABLE_CLASSES = frozenset({"08", "53", "57", "58"})
+"""SQLSTATE classes: connection, resources, intervention (timeout or shutdown), system error."""
 _DISK_FULL = "53100"
 NO_ROOM = "the database has no room"
-"""The beginning of the error of a full disk."""
+"""The error message for a full disk begins with this text."""
 _READ_ONLY = "25006"
 _POOL_GAVE_UP = "This connection is closed"
 """SQLAlchemy's only sign that both a connection and its replacement have failed their ping."""
-_UNFIT = {
+_ADVICE_BY_STATE = {
     "42501": "our user may not do this: {}; ppcfetch db grant lets a login do it",
     "42P01": "the schema does not fit: {}; run: ppcfetch db upgrade",
     "42703": "the schema does not fit: {}; run: ppcfetch db upgrade",
 }
 """What to do about a missing privilege, table or column, by SQLSTATE."""
-_AWAY_STATES = frozenset({_READ_ONLY, "25P03", "25P04", "40001", "40P01", "55P03"})
+_UNAVAILABLE_STATES = frozenset({_READ_ONLY, "25P03", "25P04", "40001", "40P01", "55P03"})
 """Read-only, as a standby is until it is promoted; idle too long in a transaction, transaction
 timeout, serialisation, deadlock, lock timeout."""
 
@@ -113,20 +117,22 @@ def make_engine(  # noqa: PLR0913 - keywords with defaults
     ping: bool = True,
     growth_delay: float = _READERS_GROWTH_DELAY,
 ) -> Engine:
-    """Return a pool of connections that never wait for long; nothing is connected yet.
+    """Return a pooled engine with timeouts on every wait. It connects on first use.
 
-    Workers pass their lease: a process that was paused inside a transaction loses the transaction
-    before its lease ends, so that the row is free for the next holder. A read-only engine
-    cannot write even where the reader's role could not be created. With one_plan, prepared
-    statements are planned once instead of at each run; use it for statements that only find rows
-    by ID, for which planning takes as long as running. All connections but one are closed after
-    idle_seconds without use. Without ping, a connection that broke silently fails one statement;
-    that suits a poll, which is repeated anyway. A read-only engine waits growth_delay seconds for
-    a connection in use before it opens a third or further one.
-    Raises: ConfigurationError if the address is not one of PostgreSQL.
+    - `lease` is how long a worker may hold a job. Timeouts are derived from it, so that a frozen
+      worker loses its row locks before another worker takes the job over.
+    - `read_only` prevents writes, even where `READER_ROLE` could not be created.
+    - `one_plan` plans prepared statements only once. Use it for lookups by ID, for which planning
+      takes as long as running.
+    - After `idle_seconds` without use, all connections but one are closed.
+    - Without `ping`, a silently broken connection fails one statement, which is fine for polling.
+    - `growth_delay` is how many seconds a read-only engine waits for a busy connection before it
+      opens a third or further one.
+
+    Raises: ConfigurationError if the URL is not a PostgreSQL URL.
     """
     address = address_of(url)
-    # Compiling takes longer than any of our statements, where a distributor has turned it on.
+    # JIT compilation, which some distributions enable, takes longer than any of our statements.
     options = {**_COMMON_SETTINGS, "jit": "off", **_timeouts(lease)}
     if one_plan:
         options["plan_cache_mode"] = "force_generic_plan"
@@ -135,28 +141,28 @@ def make_engine(  # noqa: PLR0913 - keywords with defaults
     engine = create_engine(
         address,
         connect_args=_connect_args(application),
-        execution_options={_SETTINGS: options},
+        execution_options={_SETTINGS_KEY: options},
         hide_parameters=True,
         isolation_level="REPEATABLE READ" if read_only else "READ COMMITTED",
         poolclass=ElasticPool,
         pool_size=pool_size,
-        pool_timeout=_pool_wait(lease).total_seconds(),
+        pool_timeout=_pool_timeout(lease).total_seconds(),
         idle_seconds=idle_seconds,
         growth_delay=growth_delay if read_only else 0,
     )
-    silence = timedelta(milliseconds=int(options["statement_timeout"]), seconds=PROMPT_SECONDS)
-    _guard(engine, options, silence, is_reading=read_only)
+    timeout = timedelta(milliseconds=int(options["statement_timeout"]), seconds=PROMPT_SECONDS)
+    _use_guarded_connections(engine, options, timeout, is_reading=read_only)
     if ping:
-        event.listen(engine, "checkin", _note_use)
-    event.listen(engine, "checkout", _ping_after_a_rest)
+        event.listen(engine, "checkin", _record_use)
+    event.listen(engine, "checkout", _ping_if_idle)
     return engine
 
 
-def maintenance_engine(url: str, *, silence: timedelta = _MAINTENANCE_SILENCE) -> Engine:
-    """Return unpooled connections for statements that may take hours, such as migrations.
+def maintenance_engine(url: str, *, silence: timedelta = _MAINTENANCE_TIMEOUT) -> Engine:
+    """Return an unpooled engine for statements that may take hours, such as migrations.
 
-    After each such silence they check that the server is still at work, and otherwise give up.
-    Raises: ConfigurationError if the address is not one of PostgreSQL.
+    Whenever `silence` passes without a response, it gives up unless the server is still working.
+    Raises: ConfigurationError if the URL is not a PostgreSQL URL.
     """
     engine = create_engine(
         address_of(url),
@@ -165,31 +171,31 @@ def maintenance_engine(url: str, *, silence: timedelta = _MAINTENANCE_SILENCE) -
         isolation_level="READ COMMITTED",
         poolclass=NullPool,
     )
-    _guard(engine, _MAINTENANCE_SETTINGS, silence, is_patient=True)
+    _use_guarded_connections(engine, _MAINTENANCE_SETTINGS, silence, is_patient=True)
     return engine
 
 
 def is_read_only(engine: Engine) -> bool:
-    """Return whether `make_engine` has made it so. Each of its transactions is one snapshot."""
-    settings: Mapping[str, str] = engine.get_execution_options().get(_SETTINGS, {})
+    """Return whether the engine was made with `read_only`, so each transaction is a snapshot."""
+    settings: Mapping[str, str] = engine.get_execution_options().get(_SETTINGS_KEY, {})
     return _READER_SETTINGS.items() <= settings.items()
 
 
 def forgotten_settings(connection: Connection) -> tuple[str, ...]:
     """Return the names of settings of `make_engine` that are not in force."""
-    wanted: dict[str, str] = connection.get_execution_options().get(_SETTINGS, {})
-    rows = connection.execute(_IN_FORCE, {"names": list(wanted)})
-    in_force = {row.name: row.setting for row in rows}
-    return tuple(name for name, value in wanted.items() if in_force.get(name) != value)
+    expected: dict[str, str] = connection.get_execution_options().get(_SETTINGS_KEY, {})
+    rows = connection.execute(_SELECT_SETTINGS, {"names": list(expected)})
+    actual = {row.name: row.setting for row in rows}
+    return tuple(name for name, value in expected.items() if actual.get(name) != value)
 
 
 def address_of(url: str) -> URL:
-    """Return the address with our driver named.
+    """Parse and validate a database URL, and select the psycopg driver in it.
 
-    Raises: ConfigurationError, without the address, since it may hold a password.
+    Raises: ConfigurationError, whose message omits the URL because it may contain a password.
     """
     try:
-        address = _parsed(url)
+        address = _parse_url(url)
     except (exc.ArgumentError, ValueError):
         raise ConfigurationError("the database address cannot be read") from None
     if address.drivername not in {"postgres", "postgresql", DRIVER}:
@@ -210,10 +216,10 @@ def address_of(url: str) -> URL:
 
 @contextmanager
 def translated() -> Iterator[None]:
-    """Raise DatabaseUnavailable for errors that mean that the database did not answer.
+    """Translate outages to DatabaseUnavailable, and schema or privilege errors to DatabaseUnfit.
 
-    If the answer to COMMIT was lost, the work may have been done. Errors of our own making, such as
-    wrong syntax, are not translated.
+    If the response to COMMIT was lost, the transaction may still have committed. Programming
+    errors, such as wrong syntax, are not translated.
     """
     try:
         yield
@@ -225,39 +231,39 @@ def translated() -> Iterator[None]:
             raise
         raise DatabaseUnavailable("the database ends each new connection") from error
     except exc.DBAPIError as error:
-        if advice := _UNFIT.get(_sqlstate(error) or ""):
-            raise DatabaseUnfit(advice.format(_words(error))) from error
-        if not _means_away(error):
+        if advice := _ADVICE_BY_STATE.get(_sqlstate(error) or ""):
+            raise DatabaseUnfit(advice.format(_error_text(error))) from error
+        if not _means_unavailable(error):
             raise
         if _sqlstate(error) == _DISK_FULL:
-            raise DatabaseFull(f"{NO_ROOM}: {_words(error)}") from error
+            raise DatabaseFull(f"{NO_ROOM}: {_error_text(error)}") from error
         if _sqlstate(error) == _READ_ONLY:
             raise DatabaseUnavailable("the database is read-only and refuses writes") from error
-        raise DatabaseUnavailable(f"the database gave no answer: {_words(error)}") from error
+        raise DatabaseUnavailable(f"the database gave no answer: {_error_text(error)}") from error
 
 
-def _parsed(url: str) -> URL:
-    """Read an address, also with libpq's `one:5432,two:5432`, which SQLAlchemy does not know."""
-    listed = _HOST_LIST.fullmatch(url)
-    if listed is None:
+def _parse_url(url: str) -> URL:
+    """Parse a URL, also with libpq's `one:5432,two:5432`, which SQLAlchemy does not know."""
+    url_match = _MULTI_HOST_URL_PATTERN.fullmatch(url)
+    if url_match is None:
         return make_url(url)
     names, ports = [], []
-    for given in listed["hosts"].split(","):
-        host = _HOST.fullmatch(given)
+    for host_text in url_match["hosts"].split(","):
+        host = _HOST_PATTERN.fullmatch(host_text)
         if host is None:
             raise ConfigurationError(
                 "the database address has a list of hosts that is not like one:5432,two:5432"
             )
         names.append(unquote(host["ipv6"] or host["name"]))
         ports.append(host["port"] or "5432")
-    address = make_url(listed["login"] + listed["rest"])
+    address = make_url(url_match["login"] + url_match["rest"])
     return address.update_query_dict({"host": ",".join(names), "port": ",".join(ports)})
 
 
-def _guard(
+def _use_guarded_connections(
     engine: Engine,
     settings: Mapping[str, str],
-    silence: timedelta,
+    timeout: timedelta,
     *,
     is_reading: bool = False,
     is_patient: bool = False,
@@ -268,7 +274,7 @@ def _guard(
         _dialect: object, _record: object, _args: object, parameters: dict[str, Any]
     ) -> GuardedConnection:
         connection = kind.open(parameters, settings, role)
-        connection.max_silence = silence.total_seconds()
+        connection.max_silence = timeout.total_seconds()
         connection.is_patient = is_patient
         return connection
 
@@ -288,15 +294,15 @@ def _connect_args(application: str) -> dict[str, Any]:
     }
 
 
-def _pool_wait(lease: timedelta | None) -> timedelta:
-    return _POOL_WAIT if lease is None else min(_POOL_WAIT, lease / 4)
+def _pool_timeout(lease: timedelta | None) -> timedelta:
+    return _POOL_TIMEOUT if lease is None else min(_POOL_TIMEOUT, lease / 4)
 
 
 def _timeouts(lease: timedelta | None) -> dict[str, str]:
     statement, lock, idle = timedelta(seconds=15), timedelta(seconds=5), timedelta(minutes=1)
     if lease is not None:
-        statement = max(lease / 2, _MIN_STATEMENT)
-        lock = max(lease / 4, _MIN_LOCK_WAIT)
+        statement = max(lease / 2, _MIN_STATEMENT_TIMEOUT)
+        lock = max(lease / 4, _MIN_LOCK_TIMEOUT)
         idle = lease * 2 / 3
     return {
         "statement_timeout": _milliseconds(statement),
@@ -309,20 +315,20 @@ def _milliseconds(length: timedelta) -> str:
     return str(max(1, round(length / timedelta(milliseconds=1))))
 
 
-def _note_use(_connection: object, record: ConnectionPoolEntry) -> None:
+def _record_use(_connection: object, record: ConnectionPoolEntry) -> None:
     record.info[_USED_AT] = monotonic()
 
 
-def _ping_after_a_rest(
+def _ping_if_idle(
     connection: GuardedConnection, record: ConnectionPoolEntry, _proxy: object
 ) -> None:
-    """Let the pool replace a connection that broke while nobody used it.
+    """Ping on checkout, so that the pool replaces a connection that broke while idle.
 
-    A ping costs as much as leasing a job. After a short rest it is only sent if the server has said
-    something, as it does before it ends a connection.
+    A ping costs as much as leasing a job. So a recently used connection is pinged only if it has
+    unread data, which the server sends before it closes a connection.
     """
-    is_fresh = monotonic() - record.info.get(_USED_AT, math.inf) < _REST_SECONDS
-    if is_fresh and not _has_answer(connection):
+    is_fresh = monotonic() - record.info.get(_USED_AT, math.inf) < _PING_AFTER_SECONDS
+    if is_fresh and not _has_unread_data(connection):
         return
     try:
         connection.ping()
@@ -330,20 +336,20 @@ def _ping_after_a_rest(
         raise exc.InvalidatePoolError from error
 
 
-def _has_answer(connection: psycopg.Connection[Any]) -> bool:
-    waiting = poll()
-    waiting.register(connection.fileno(), POLLIN)
-    return bool(waiting.poll(0))
+def _has_unread_data(connection: psycopg.Connection[Any]) -> bool:
+    poller = poll()
+    poller.register(connection.fileno(), POLLIN)
+    return bool(poller.poll(0))
 
 
-def _means_away(error: exc.DBAPIError) -> bool:
+def _means_unavailable(error: exc.DBAPIError) -> bool:
     if error.connection_invalidated or isinstance(error, exc.InterfaceError):
         return True
     state = _sqlstate(error)
     if state is None:
-        # Refused, cut off, or the answer to COMMIT lost: the server had no chance to name it.
+        # The connection was refused or lost, perhaps during COMMIT, so the server sent no code.
         return isinstance(error, exc.OperationalError)
-    return state[:2] in _AWAY_CLASSES or state in _AWAY_STATES
+    return state[:2] in _UNAVAILABLE_CLASSES or state in _UNAVAILABLE_STATES
 
 
 def _sqlstate(error: exc.DBAPIError) -> str | None:
@@ -351,9 +357,9 @@ def _sqlstate(error: exc.DBAPIError) -> str | None:
     return state if isinstance(state, str) else None
 
 
-def _words(error: exc.DBAPIError) -> str:
-    if attempts := dict.fromkeys(_ATTEMPT.findall(str(error.orig))):
-        return ", ".join(f"{host}:{port} ({why})" for host, port, why in attempts)
+def _error_text(error: exc.DBAPIError) -> str:
+    if attempts := dict.fromkeys(_HOST_ERROR_PATTERN.findall(str(error.orig))):
+        return ", ".join(f"{host}:{port} ({reason})" for host, port, reason in attempts)
     first_line = str(error.orig).strip().partition("\n")[0]
     state = _sqlstate(error)
     return f"{first_line} ({state})" if state else first_line

@@ -1,4 +1,8 @@
-"""What readers, the site and the workers may do with each table, and nothing else."""
+"""Least-privilege grants on each table for the website, the workers and the read-only role.
+
+`RIGHTS` lists the privileges. `ppcfetch db grant` applies them to a PostgreSQL login, and each
+schema upgrade renews them. The website switches to the read-only "reader" role to show pages.
+"""
 
 from enum import StrEnum
 from typing import NamedTuple
@@ -10,14 +14,14 @@ from ppcfetch.infrastructure.database.engine import READER_ROLE, maintenance_eng
 
 
 class Part(StrEnum):
-    """What a login is for."""
+    """The part of ppcfetch that a PostgreSQL login is for."""
 
     SITE = "site"
     WORKERS = "workers"
 
 
 class Rights(NamedTuple):
-    """The privileges on one table or view."""
+    """Each role's privileges on one table or view, in the syntax of GRANT."""
 
     reader: str
     site: str
@@ -30,16 +34,19 @@ ADD = "SELECT, INSERT"
 CHANGE = "SELECT, UPDATE"
 PRUNE = "SELECT, DELETE"
 WRITE = "SELECT, INSERT, UPDATE, DELETE"
-_FAILURES = "SELECT (created_at, error)"
-_OF_MOVES = (
+_READ_MAIL_ERRORS = "SELECT (created_at, error)"
+# The columns of `events` that workers may revise for a move (a change in an ad's text or offer).
+_MOVE_COLUMNS = (
     "kind, day, away_since, advertiser_id, ads, creative_ids, old_creative_id, is_offer,"
     " is_doubted, move, is_superseded, is_withdrawn"
 )
-_NO_NOTE = "SELECT (list_id, domain, advertiser_id, creative_id, user_id, saved_at)"
-_NO_PASSWORD = "SELECT (id, email, operator, colleague, created_at, disabled_at, time_zone)"  # noqa: S105 -- columns
+_READ_EXCEPT_NOTE = "SELECT (list_id, domain, advertiser_id, creative_id, user_id, saved_at)"
+_READ_EXCEPT_PASSWORD = (
+    "SELECT (id, email, operator, colleague, created_at, disabled_at, time_zone)"  # noqa: S105 -- columns
+)
 
 RIGHTS = {
-    # What the archive said
+    # Data from Google's ad archive
     "ad_content": Rights(READ, WRITE, WRITE),
     "ad_days": Rights(READ, READ, WRITE),
     "ad_details": Rights(READ, f"{PRUNE}, UPDATE", WRITE),
@@ -53,7 +60,7 @@ RIGHTS = {
     "domain_summaries": Rights(READ, READ, WRITE),
     "domains": Rights(READ, WRITE, WRITE),
     "earlier_pictures": Rights(READ, PRUNE, WRITE),
-    "events": Rights(READ, READ, f"{ADD}, UPDATE (position, act, is_undone, {_OF_MOVES})"),
+    "events": Rights(READ, READ, f"{ADD}, UPDATE (position, act, is_undone, {_MOVE_COLUMNS})"),
     "hidden_names": Rights(NONE, WRITE, WRITE),
     "new_wordings": Rights(READ, READ, READ),
     "offer_ads": Rights(READ, READ, WRITE),
@@ -75,7 +82,7 @@ RIGHTS = {
     "removals": Rights(READ, READ, READ),
     "takedowns": Rights(READ, READ, READ),
     "unlisted_domains": Rights(READ, WRITE, READ),
-    # Work
+    # Jobs and the queue
     "blocks": Rights(READ, READ, WRITE),
     "complete_checks": Rights(READ, READ, READ),
     "check_sizes": Rights(READ, READ, READ),
@@ -107,15 +114,15 @@ RIGHTS = {
     "audit": Rights(READ, ADD, f"{ADD}, DELETE"),
     "facts": Rights(READ, WRITE, WRITE),
     "failed_chores": Rights(READ, WRITE, WRITE),
-    # Accounts: workers can create no way to sign in
-    "account_mail": Rights(_FAILURES, WRITE, _FAILURES),
+    # Accounts: workers must not be able to create credentials
+    "account_mail": Rights(_READ_MAIL_ERRORS, WRITE, _READ_MAIL_ERRORS),
     "address_changes": Rights(NONE, WRITE, NONE),
     "api_keys": Rights(READ, WRITE, NONE),
     "password_links": Rights(READ, WRITE, PRUNE),
     "second_factors": Rights("SELECT (user_id)", WRITE, NONE),
     "sessions": Rights(READ, WRITE, PRUNE),
-    "users": Rights(_NO_PASSWORD, WRITE, _NO_PASSWORD),
-    # What people follow
+    "users": Rights(_READ_EXCEPT_PASSWORD, WRITE, _READ_EXCEPT_PASSWORD),
+    # Users' lists, alerts and reports
     "brand_ads": Rights(READ, WRITE, WRITE),
     "brand_alerts": Rights(READ, WRITE, CHANGE),
     "brand_findings": Rights(READ, WRITE, WRITE),
@@ -138,7 +145,7 @@ RIGHTS = {
     "standstills": Rights(READ, READ, WRITE),
     "watch_agreements": Rights(READ, WRITE, WRITE),
     "watch_notices": Rights(READ, READ, WRITE),
-    "saved_ads": Rights(_NO_NOTE, WRITE, _NO_NOTE),
+    "saved_ads": Rights(_READ_EXCEPT_NOTE, WRITE, _READ_EXCEPT_NOTE),
     "subscriptions": Rights(
         "SELECT (id, user_id, list_id, next_at, mail_failing_since)", WRITE, CHANGE
     ),
@@ -150,8 +157,9 @@ RIGHTS = {
 }
 """Every upgrade applies this list. Tables of other programs in the same schema are left alone."""
 
-# Roles belong to the whole server, so another database may be creating it at this moment.
-_CREATE_READER = f"""
+# Creates the reader role if it is missing, and makes our user a member. Roles are server-wide, so
+# an upgrade of another database may be creating it concurrently.
+_CREATE_READER_ROLE = f"""
 DO $$
 BEGIN
     IF to_regrole('{READER_ROLE}') IS NULL THEN
@@ -168,7 +176,7 @@ END
 $$
 """
 
-_ROLE = text("""
+_SELECT_ROLE = text("""
 SELECT quote_ident(rolname) AS quoted, quote_ident(current_schema()) AS schema, rolsuper,
     pg_has_role(oid, (SELECT relowner FROM pg_class WHERE oid = to_regclass('jobs')), 'USAGE')
         AS is_owner,
@@ -176,15 +184,15 @@ SELECT quote_ident(rolname) AS quoted, quote_ident(current_schema()) AS schema, 
 FROM pg_roles WHERE rolname = :name
 """).bindparams(reader=READER_ROLE)
 
-_OWNED = text("""
+_SELECT_OWNED_RELATIONS = text("""
 SELECT quote_ident(relname) AS name, relkind = 'S' AS is_sequence FROM pg_class
 WHERE relnamespace = to_regnamespace(quote_ident(current_schema()))
     AND relkind IN ('r', 'p', 'v', 'S') AND pg_has_role(relowner, 'USAGE')
 """)
 
-# Logins are known by what `grant` gave them in any release: both kinds add jobs, only the site adds
-# users, and only workers add ads. One that may do all of it was set up by somebody else.
-_LOGINS = text("""
+# Finds the logins that `grant` set up in any release, by their INSERT privileges: the site has
+# `jobs` and `users`, and workers have `jobs` and `ads`. A login with all three is not ours.
+_SELECT_MANAGED_LOGINS = text("""
 SELECT pg_get_userbyid(grantee) AS name, bool_or(relname = 'users') AS is_site
 FROM pg_class CROSS JOIN aclexplode(relacl)
 WHERE oid IN (to_regclass('jobs'), to_regclass('users'), to_regclass('ads'))
@@ -194,14 +202,14 @@ GROUP BY grantee HAVING bool_or(relname = 'jobs') AND count(DISTINCT relname) = 
 
 
 def grant(url: str, login: str, part: Part) -> None:
-    """Let a login that exists do what the site or the workers do; safe to repeat.
+    """Give an existing login the site's or the workers' privileges. This is safe to repeat.
 
     Raises: ConfigurationError if there is no such login, or we may not grant; DatabaseUnavailable.
     """
     advice = "run this as the owner of the tables, after `ppcfetch db upgrade`"
     engine = maintenance_engine(url)
     with translated(), engine.begin() as connection:
-        role = connection.execute(_ROLE, {"name": login}).one_or_none()
+        role = connection.execute(_SELECT_ROLE, {"name": login}).one_or_none()
         if role is None:
             raise ConfigurationError(
                 f"PostgreSQL has no login {login}: create it first, with createuser --pwprompt"
@@ -210,52 +218,52 @@ def grant(url: str, login: str, part: Part) -> None:
             raise ConfigurationError(f"{login} is a superuser, whom nothing can limit")
         if role.is_owner:
             raise ConfigurationError(f"{login} owns the tables: create another login to limit")
-        if not _is_owner(connection):
+        if not _owns_tables(connection):
             raise ConfigurationError(f"our user owns no tables of ppcfetch: {advice}")
         try:
-            _apply(connection, login, part)
+            _replace_privileges(connection, login, part)
             if role.is_reader is False:  # None where the server has no such role
-                _run(connection, f"GRANT {READER_ROLE} TO {role.quoted}")
+                _run_script(connection, f"GRANT {READER_ROLE} TO {role.quoted}")
         except exc.ProgrammingError as error:
             reason = str(error.orig).partition("\n")[0]
             raise ConfigurationError(f"{reason}: {advice}") from None
 
 
 def renew_grants(connection: Connection) -> None:
-    """Give readers and the logins of site and workers exactly the listed rights.
+    """Reset the privileges of the reader role and the site and worker logins to `RIGHTS`.
 
     The schema must be the newest. For anybody but the owner of the tables this does nothing.
     """
-    if not _is_owner(connection):
+    if not _owns_tables(connection):
         return
-    _run(connection, _CREATE_READER)
-    _apply(connection, READER_ROLE, "reader")
-    for login in connection.execute(_LOGINS).all():
-        _apply(connection, login.name, Part.SITE if login.is_site else Part.WORKERS)
+    _run_script(connection, _CREATE_READER_ROLE)
+    _replace_privileges(connection, READER_ROLE, "reader")
+    for login in connection.execute(_SELECT_MANAGED_LOGINS).all():
+        _replace_privileges(connection, login.name, Part.SITE if login.is_site else Part.WORKERS)
 
 
-def _is_owner(connection: Connection) -> bool:
-    return "jobs" in connection.scalars(_OWNED).all()
+def _owns_tables(connection: Connection) -> bool:
+    return "jobs" in connection.scalars(_SELECT_OWNED_RELATIONS).all()
 
 
-def _apply(connection: Connection, name: str, kind: str) -> None:
-    """Replace the rights of a role, if it exists, by one field of `Rights`."""
-    role = connection.execute(_ROLE, {"name": name}).one_or_none()
+def _replace_privileges(connection: Connection, role_name: str, purpose: str) -> None:
+    """Replace a role's privileges, if the role exists. `purpose` names a field of `Rights`."""
+    role = connection.execute(_SELECT_ROLE, {"name": role_name}).one_or_none()
     if role is None:
         return
     statements = [
         f"GRANT USAGE ON SCHEMA {role.schema} TO {role.quoted}",
         f"ALTER DEFAULT PRIVILEGES IN SCHEMA {role.schema} REVOKE ALL ON TABLES FROM {role.quoted}",
     ]
-    for owned in connection.execute(_OWNED).all():
-        if owned.name in RIGHTS:
-            statements.append(f"REVOKE ALL ON {owned.name} FROM {role.quoted} CASCADE")
-            if rights := getattr(RIGHTS[owned.name], kind):
-                statements.append(f"GRANT {rights} ON {owned.name} TO {role.quoted}")
-        elif owned.is_sequence and name != READER_ROLE:
-            statements.append(f"GRANT USAGE, SELECT ON SEQUENCE {owned.name} TO {role.quoted}")
-    _run(connection, ";".join(statements))
+    for relation in connection.execute(_SELECT_OWNED_RELATIONS).all():
+        if relation.name in RIGHTS:
+            statements.append(f"REVOKE ALL ON {relation.name} FROM {role.quoted} CASCADE")
+            if rights := getattr(RIGHTS[relation.name], purpose):
+                statements.append(f"GRANT {rights} ON {relation.name} TO {role.quoted}")
+        elif relation.is_sequence and role_name != READER_ROLE:
+            statements.append(f"GRANT USAGE, SELECT ON SEQUENCE {relation.name} TO {role.quoted}")
+    _run_script(connection, ";".join(statements))
 
 
-def _run(connection: Connection, script: str) -> None:
+def _run_script(connection: Connection, script: str) -> None:
     connection.exec_driver_sql(script, execution_options={"no_parameters": True})

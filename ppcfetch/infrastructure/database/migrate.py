@@ -1,4 +1,4 @@
-"""Bring a database to the newest schema, and say which one it has."""
+"""Run the Alembic migrations, as `ppcfetch db upgrade` does, and read the schema's revision."""
 
 import time
 from collections.abc import Callable, Iterator
@@ -16,19 +16,20 @@ from ppcfetch.errors import ConfigurationError, DatabaseUnavailable
 from ppcfetch.infrastructure.database.engine import READER_ROLE, maintenance_engine, translated
 from ppcfetch.infrastructure.database.grants import renew_grants
 
-if TYPE_CHECKING:  # Every process asks for the revision, and Alembic would add 9 MiB to each.
+if TYPE_CHECKING:  # Alembic is imported lazily: it would add 9 MiB to every process.
     from alembic.config import Config
 
-_LOCK = 7_740_018_846_503_121_920
-"""Any number, as long as nothing else in the database locks the same one."""
+_LOCK_KEY = 7_740_018_846_503_121_920
+"""The key of the advisory lock that serialises upgrades. Any otherwise unused number would do."""
 
 LOCK_SECONDS = 2
 _BRIEF_LOCK_SECONDS = 0.25
-"""For the first tries: in a deadlock the upgrade gives way before PostgreSQL ends a request."""
+"""The lock timeout of the first tries. In a deadlock, the upgrade then gives up before PostgreSQL
+aborts a user's request."""
 _BRIEF_TRIES = 5
 ENCODING = "UTF8"
 
-_IN_THE_WAY = text("""
+_DESCRIBE_OLDEST_TRANSACTION = text("""
 SELECT format('%s (process %s, for %s)', coalesce(nullif(application_name, ''), usename), pid,
     date_trunc('second', clock_timestamp() - xact_start))
 FROM pg_stat_activity
@@ -45,44 +46,44 @@ SELECT EXISTS (
 """)  # noqa: S608 -- our own name
 
 
-_SIZES = text("""
+_SELECT_SIZES = text("""
 SELECT pg_database_size(current_database()), pg_size_bytes(current_setting('max_wal_size'))
 """)
 
 Progress = Callable[[int, int, str], None]
-"""Is told when a migration begins: which of how many it is, and what it does."""
+"""A callback for the start of each migration: (its number from 1, the total, its description)."""
 
 
 def upgrade(
     url: str, *, to: str = "head", tries: int = 20, progress: Progress | None = None
 ) -> None:
-    """Bring the database to a revision, in one transaction; any number may do it at once.
+    """Migrate the database to revision `to`, in one transaction. Concurrent calls are safe.
 
-    Also renew all grants, and create the readers' role if it is missing, as on a new server.
-    Wait for long transactions of others only briefly at a time: everybody else would have to wait
-    as well, for the tables that are already locked.
+    An upgrade to the newest revision also renews all grants, and creates the read-only role if it
+    is missing. Each try waits only briefly for table locks, because other sessions are meanwhile
+    blocked on the tables that it has already locked.
 
-    Raises: DatabaseUnavailable; then the schema is as it was, or done.
+    Raises: DatabaseUnavailable; the schema is then either unchanged or fully upgraded.
     """
     engine = maintenance_engine(url)
-    for tried, tries_left in enumerate(reversed(range(tries))):
-        patience = _BRIEF_LOCK_SECONDS if tried < _BRIEF_TRIES else LOCK_SECONDS
+    for attempt, tries_left in enumerate(reversed(range(tries))):
+        timeout = _BRIEF_LOCK_SECONDS if attempt < _BRIEF_TRIES else LOCK_SECONDS
         try:
             with translated(), engine.begin() as connection:
-                upgrade_within(connection, to=to, patience=patience, progress=progress)
+                upgrade_within(connection, to=to, patience=timeout, progress=progress)
         except DatabaseUnavailable as error:
             cause = getattr(error.__cause__, "orig", None)
             if not isinstance(cause, LockNotAvailable | DeadlockDetected):
                 raise
             with translated(), engine.connect() as connection:
-                who = connection.scalar(_IN_THE_WAY) or "another transaction"
+                blocker = connection.scalar(_DESCRIBE_OLDEST_TRANSACTION) or "another transaction"
             if not tries_left:
                 raise DatabaseUnavailable(
-                    f"the schema is as it was: {who} locks a table;"
+                    f"the schema is as it was: {blocker} locks a table;"
                     " let it finish, or stop the workers and try again"
                 ) from None
-            structlog.get_logger().warning("upgrade.waits", who=who)
-            time.sleep(patience)
+            structlog.get_logger().warning("upgrade.waits", who=blocker)
+            time.sleep(timeout)
         else:
             return
 
@@ -94,9 +95,10 @@ def upgrade_within(
     patience: float = 0,
     progress: Progress | None = None,
 ) -> None:
-    """Do the same in a transaction that the caller has begun, with a limit in seconds for locks.
+    """Migrate the database to revision `to` inside the caller's transaction.
 
-    Leave a schema of a newer release as it is; `releases` says whether this one can use it.
+    `patience` is the lock timeout in seconds; 0 means no limit. A newer release's schema is left
+    unchanged; the module `releases` decides whether this release can use it.
     """
     encoding = connection.scalar(text("SHOW server_encoding"))
     if encoding != ENCODING:
@@ -105,38 +107,40 @@ def upgrade_within(
             f" another with createdb --template template0 --encoding {ENCODING} NAME"
         )
     _log_warnings(connection)
-    connection.execute(text("SELECT pg_advisory_xact_lock(:lock)"), {"lock": _LOCK})
-    known = revisions()
-    if revision_of(connection) not in {None, *known}:
+    connection.execute(text("SELECT pg_advisory_xact_lock(:lock)"), {"lock": _LOCK_KEY})
+    all_revisions = revisions()
+    if revision_of(connection) not in {None, *all_revisions}:
         return
     connection.exec_driver_sql(f"SET LOCAL lock_timeout = '{patience}s'")
     from alembic import command  # noqa: PLC0415 - see above
 
-    config = _config()
+    config = _alembic_config()
     config.attributes["connection"] = connection
     if progress is not None:
         config.attributes["after_each"] = _announce_steps(revision_of(connection), to, progress)
     command.upgrade(config, to)
-    if to in {"head", known[-1]}:
+    if to in {"head", all_revisions[-1]}:
         renew_grants(connection)
 
 
 def disk_space(url: str) -> tuple[int, int]:
-    """Return the bytes that the database takes, and how many more an upgrade may need meanwhile.
+    """Return the database's size, and the extra space that an upgrade may need, in bytes.
 
     A table keeps its old rows beside the rewritten ones, and an upgrade over several releases may
     rewrite one twice. The write-ahead log gets all that too, up to its limit.
     """
     with translated(), maintenance_engine(url).connect() as connection:
-        size, log_limit = connection.execute(_SIZES).one()
+        size, log_limit = connection.execute(_SELECT_SIZES).one()
     return size, 2 * size + min(2 * size, log_limit)
 
 
-def _announce_steps(before: str | None, to: str, progress: Progress) -> Callable[..., None]:
-    """Announce the first migration, and return what announces the next whenever one has ended."""
+def _announce_steps(current: str | None, to: str, progress: Progress) -> Callable[..., None]:
+    """Report the first migration, and return a callback that reports the next on each call."""
     from alembic.script import ScriptDirectory  # noqa: PLC0415 - see above
 
-    newest_first = list(ScriptDirectory.from_config(_config()).iterate_revisions(to, before))
+    newest_first = list(
+        ScriptDirectory.from_config(_alembic_config()).iterate_revisions(to, current)
+    )
     steps = enumerate(reversed(newest_first), 1)
 
     def announce_next(**_ended: object) -> None:
@@ -149,18 +153,18 @@ def _announce_steps(before: str | None, to: str, progress: Progress) -> Callable
 
 @contextmanager
 def kept_as_it_is(connection: Connection) -> Iterator[None]:
-    """Let migrations wait until the end. Begins a new transaction on the connection."""
-    # On a second connection: waiting for the lock would already fix what a transaction sees, and
-    # the lock of a session would stay behind in a pooler.
+    """Block migrations until the block ends. Begins a new transaction on the connection."""
+    # Lock on a second connection. On the caller's, the snapshot would be taken before the wait for
+    # the lock, and a session-level lock would be left behind in a pooler such as PgBouncer.
     with connection.engine.begin() as holder:
-        holder.execute(text("SELECT pg_advisory_xact_lock_shared(:lock)"), {"lock": _LOCK})
+        holder.execute(text("SELECT pg_advisory_xact_lock_shared(:lock)"), {"lock": _LOCK_KEY})
         connection.commit()
         yield
         connection.rollback()
 
 
 def has_reader(connection: Connection) -> bool:
-    """Return whether we may act as the role of readers, and that role may read our tables."""
+    """Return whether we may switch to the read-only role, and that role may read our tables."""
     return bool(connection.scalar(_HAS_READER))
 
 
@@ -172,44 +176,44 @@ def revision(url: str) -> str | None:
 
 
 def revision_of(connection: Connection) -> str | None:
-    """Return the same on a connection that the caller has opened."""
+    """Return the connected database's revision, or None if it has no tables of ours."""
     if connection.scalar(text("SELECT to_regclass('alembic_version')")) is None:
         return None
-    found: str | None = connection.scalar(text("SELECT version_num FROM alembic_version"))
-    return found
+    current: str | None = connection.scalar(text("SELECT version_num FROM alembic_version"))
+    return current
 
 
 def head() -> str:
     """Return the newest revision that this code knows."""
-    if not (known := revisions()):
-        raise LookupError(f"no migrations in {_folder()}")
-    return known[-1]
+    if not (all_revisions := revisions()):
+        raise LookupError(f"no migrations in {_migrations_folder()}")
+    return all_revisions[-1]
 
 
 def revisions() -> list[str]:
     """Return all revisions that this code knows, oldest first."""
-    return sorted(file.name[:4] for file in _folder().glob("versions/[0-9]*.py"))
+    return sorted(file.name[:4] for file in _migrations_folder().glob("versions/[0-9]*.py"))
 
 
-def _config() -> "Config":
+def _alembic_config() -> "Config":
     from alembic.config import Config  # noqa: PLC0415 - see above
 
     config = Config()
     # Config interpolates percent signs, which a path may hold.
-    config.set_main_option("script_location", str(_folder()).replace("%", "%%"))
+    config.set_main_option("script_location", str(_migrations_folder()).replace("%", "%%"))
     return config
 
 
-def _folder() -> Path:
+def _migrations_folder() -> Path:
     return Path(ppcfetch.__file__).resolve().parent.parent / "migrations"
 
 
 def _log_warnings(connection: Connection) -> None:
     driver = connection.connection.driver_connection
     if isinstance(driver, psycopg.Connection):
-        driver.add_notice_handler(_log)
+        driver.add_notice_handler(_log_notice)
 
 
-def _log(notice: psycopg.errors.Diagnostic) -> None:
+def _log_notice(notice: psycopg.errors.Diagnostic) -> None:
     if notice.severity_nonlocalized == "WARNING":
         structlog.get_logger().warning("database.warned", text=notice.message_primary)

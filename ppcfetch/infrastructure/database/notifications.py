@@ -1,4 +1,4 @@
-"""PostgreSQL's LISTEN and NOTIFY, so that a waiting process need not keep asking."""
+"""PostgreSQL's LISTEN and NOTIFY, so that a waiting process need not poll."""
 
 from threading import Event
 from time import monotonic
@@ -11,19 +11,20 @@ from ppcfetch.infrastructure.database.driver import lent
 from ppcfetch.infrastructure.database.engine import translated
 
 _NOTIFY = text("SELECT pg_notify(:channel, '')")
-_STOP_WITHIN_SECONDS = 0.25
+_STOP_POLL_SECONDS = 0.25
 
 
 def notify(connection: Connection, channel: str) -> None:
-    """Wake those who wait for the channel, when the transaction commits."""
+    """Wake the channel's listeners when the transaction commits."""
     connection.execute(_NOTIFY, {"channel": channel})
 
 
 def wait_for_notification(engine: Engine, channel: str, seconds: float, stopping: Event) -> bool:
-    """Wait at most this long; return False at once behind a pooler, where nobody can listen.
+    """Wait up to `seconds` for a NOTIFY or for `stopping`. Return whether listening is possible.
 
-    A notification since the last call ends the wait. So does a connection that has only now begun
-    to listen, since it may have missed one. The engine should have a single connection.
+    Behind a pooler such as PgBouncer, it returns False immediately. A notification since the last
+    call ends the wait. A connection that has only just begun to listen does not wait, because it
+    may have missed a notification. The engine should have a single connection.
     Raises: DatabaseUnavailable.
     """
     deadline = monotonic() + seconds
@@ -35,6 +36,6 @@ def wait_for_notification(engine: Engine, channel: str, seconds: float, stopping
             raw.channels |= {channel}
             return True
         while not stopping.is_set() and monotonic() < deadline:
-            if list(raw.notifies(timeout=_STOP_WITHIN_SECONDS, stop_after=1)):
+            if list(raw.notifies(timeout=_STOP_POLL_SECONDS, stop_after=1)):
                 break
     return True

@@ -1,13 +1,13 @@
-"""What a person may have of a kind is counted by one request at a time.
+"""A lock for enforcing per-user limits, such as the number of API keys.
 
-Without that, two at once could both take the last place.
+Without it, two concurrent requests could both count one free slot and exceed the limit.
 """
 
 from sqlalchemy import Connection, text
 
-_LOCK = text("SELECT FROM users WHERE id = :user FOR NO KEY UPDATE")
+_LOCK_USER = text("SELECT FROM users WHERE id = :user FOR NO KEY UPDATE")
 
 
 def count_alone(connection: Connection, user_id: int) -> None:
-    """Have other requests of a person wait here until the transaction ends."""
-    connection.execute(_LOCK, {"user": user_id})
+    """Lock the user's row, so that their other requests wait here until the transaction ends."""
+    connection.execute(_LOCK_USER, {"user": user_id})

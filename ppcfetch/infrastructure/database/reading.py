@@ -1,10 +1,10 @@
-"""Connections that only read, and keep the plans of the statements that ask for it.
+"""Read-only connections that cache the query plans of statements marked with `planned_once`.
 
-Planning most statements of a page takes longer than running them. PostgreSQL keeps a plan only for
-a prepared statement, and one plan for all values only with `plan_cache_mode`. That setting belongs
-to the session, so it is switched before each statement that needs the other mode.
+Most statements of a web page take longer to plan than to run. PostgreSQL caches plans only for
+prepared statements, and `plan_cache_mode` forces one generic plan for all parameter values. That is
+a session setting, so it is switched before each statement that needs the other mode.
 
-Not all plans are kept, since one cannot suit both a domain of 300 ads and one of two million.
+Caching is opt-in, because one plan cannot suit both a domain of 300 ads and one of two million.
 """
 
 from collections.abc import Mapping
@@ -18,23 +18,25 @@ from sqlalchemy import TextClause, text
 from ppcfetch.infrastructure.database.connection import GuardedConnection
 from ppcfetch.infrastructure.database.driver import array
 
-_MARK = "/* planned once */"
-_MODES = {True: b"SET plan_cache_mode = force_generic_plan", False: b"RESET plan_cache_mode"}
+_MARKER = "/* planned once */"
+_SET_PLAN_MODE = {
+    True: b"SET plan_cache_mode = force_generic_plan",
+    False: b"RESET plan_cache_mode",
+}
 _MAX_ARRAY_LENGTH = 200
-"""A plan for all values expects ten elements, and may compare each row with every one of them."""
+"""A generic plan assumes arrays of ten elements, and may compare each row with every element."""
 
 
 @cache
 def planned_once(statement: str) -> TextClause:
-    """Return a statement that a reading connection plans once, without knowing its values.
+    """Mark a statement so that a `ReadingConnection` reuses one generic query plan for it.
 
-    Use it where one plan suits all values: for rows that are found by their key, and for what one
-    person has, but not for a domain's rows of `ad_days`, of which there may be three or thousands.
-    Name the result's columns instead of writing `*`, since PostgreSQL refuses to run a prepared
-    statement to whose result a migration has added a column. A run with a long array is planned
-    for its values.
+    Use it where one plan suits all values: for lookups by key and for one user's rows, but not for
+    a domain's rows of `ad_days`, of which there may be three or thousands. List the columns instead
+    of writing `*`: PostgreSQL refuses to run a prepared statement whose result a migration has
+    changed. An execution with a long array still gets its own plan.
     """
-    return text(f"{_MARK} {statement}")
+    return text(f"{_MARKER} {statement}")
 
 
 class _Cursor(psycopg.Cursor[Any]):
@@ -43,49 +45,62 @@ class _Cursor(psycopg.Cursor[Any]):
     def execute(self, query: Any, params: Any = None, **options: Any) -> Self:
         connection = self.connection
         if isinstance(connection, ReadingConnection) and not connection.is_pooled:
-            is_marked = isinstance(query, str) and query.startswith(_MARK)
-            is_kept = is_marked and not _has_long_array(params or {})
+            is_marked = isinstance(query, str) and query.startswith(_MARKER)
+            use_generic_plan = is_marked and not _has_long_array(params or {})
             if params:  # without any, the mode changes nothing
-                connection.keep_plans(is_kept)
-            options.setdefault("prepare", is_kept)
+                connection.keep_plans(use_generic_plan)
+            options.setdefault("prepare", use_generic_plan)
         if isinstance(params, Mapping):
-            params = {name: array(one) if _is_texts(one) else one for name, one in params.items()}
+            params = {
+                name: array(value) if _is_str_list(value) else value
+                for name, value in params.items()
+            }
         return super().execute(query, params, **options)
 
     @property
     def description(self) -> Any:
-        """The name and type of each column, which is all that SQLAlchemy reads of the seven."""
+        """The name and type of each column, which is all that SQLAlchemy uses."""
         result = self.pgresult
         if result is None or not result.nfields:
             return super().description
         return [
-            ((result.fname(one) or b"").decode(), result.ftype(one), None, None, None, None, None)
-            for one in range(result.nfields)
+            (
+                (result.fname(index) or b"").decode(),
+                result.ftype(index),
+                None,
+                None,
+                None,
+                None,
+                None,
+            )
+            for index in range(result.nfields)
         ]
 
 
-def _is_texts(value: object) -> bool:
+def _is_str_list(value: object) -> bool:
     return isinstance(value, list) and set(map(type, value)) == {str}
 
 
 def _has_long_array(values: Mapping[str, object]) -> bool:
-    return any(isinstance(one, list) and len(one) > _MAX_ARRAY_LENGTH for one in values.values())
+    return any(
+        isinstance(value, list) and len(value) > _MAX_ARRAY_LENGTH for value in values.values()
+    )
 
 
 class ReadingConnection(GuardedConnection):
-    """A connection of a read-only engine. Behind a pooler it keeps no plans."""
+    """A read-only engine's connection. Behind a pooler such as PgBouncer, it caches no plans."""
 
     _keeps_plans: bool | None = False
-    """None if unknown, because a rollback undoes SET."""
+    """Whether generic plans are forced; None if unknown, because a rollback undoes SET."""
 
     def __init__(self, *args: Any, **options: Any) -> None:
         super().__init__(*args, **options)
         self.cursor_factory = _Cursor
 
     def keep_plans(self, is_wanted: bool) -> None:  # noqa: FBT001 - its name says what it is
-        """Choose how the next statements are planned."""
+        """Turn forced generic plans on or off for the following statements."""
         if self._keeps_plans is not is_wanted:
-            psycopg.Cursor(self).execute(_MODES[is_wanted], prepare=False)
+            psycopg.Cursor(self).execute(_SET_PLAN_MODE[is_wanted], prepare=False)
             self._keeps_plans = is_wanted
 
     def rollback(self) -> None:

@@ -1,8 +1,8 @@
-"""Which release this process is, and whether the schema still lets that release work.
+"""Identify the running release, and check that the database schema still supports it.
 
-Releases are compared by the newest migration that each knows, because the code between two releases
-has the version number of the first. The fact `oldest release` names the oldest one that may use the
-schema. A migration raises that fact only if it cannot keep the previous release working.
+Releases are compared by their newest migration, because unreleased code still has the previous
+release's version number. The row `oldest release` in the table `facts` names the oldest release
+that may use the schema. A migration raises it only if it breaks the previous release.
 """
 
 import socket
@@ -16,7 +16,7 @@ from ppcfetch.errors import ReleaseOutdated
 from ppcfetch.infrastructure.database import migrate
 from ppcfetch.words import _
 
-_OLDEST = text("SELECT value FROM facts WHERE name = 'oldest release'")
+_SELECT_OLDEST_RELEASE = text("SELECT value FROM facts WHERE name = 'oldest release'")
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,7 +37,7 @@ THIS_RELEASE = Release(version("ppcfetch"), migrate.head())
 
 def read_oldest_release(connection: Connection) -> Release | None:
     """Return the oldest release that may use the schema; None if the schema does not say."""
-    stored = connection.scalar(_OLDEST)
+    stored = connection.scalar(_SELECT_OLDEST_RELEASE)
     return None if stored is None else msgspec.json.decode(stored, type=Release)
 
 
@@ -51,11 +51,11 @@ def why_outdated(connection: Connection) -> str:
 
 
 def refuse_if_outdated(connection: Connection) -> None:
-    """Return if this release may use the schema. Raises: ReleaseOutdated."""
+    """Raise ReleaseOutdated if this release is too old for the schema."""
     if reason := why_outdated(connection):
         raise ReleaseOutdated(reason)
 
 
 def with_release(application: str) -> str:
-    """Return a connection's name that tells other processes our release and host."""
+    """Append our release and host to a connection's name, where other processes can see them."""
     return f"{application} {THIS_RELEASE} {socket.gethostname()}"

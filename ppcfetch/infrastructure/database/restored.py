@@ -1,8 +1,11 @@
-"""What a database owes people and programs after it has gone back in time.
+"""Make a database safe to use after a restore, and tell operators which changes to repeat.
 
-Two facts record a restore: `restore notice` until an operator dismisses the notice, and `drill`
-while the database is a copy that must send nothing and ask no source. `ppcfetch.wiring.drill`
-lists what obeys the second.
+Two rows of the key-value table `facts` record a restore. `restore notice` exists until an operator
+dismisses the notice. `drill` marks a rehearsal: a copy that must send no mail or requests, as
+`ppcfetch.wiring.drill` describes.
+
+A position is the serial number of a news event. API clients remember the last position that they
+saw, so a restored database must never reuse one.
 """
 
 from collections.abc import Callable
@@ -16,26 +19,26 @@ from ppcfetch.infrastructure.database.engine import Engine, translated
 from ppcfetch.words import _, duration
 
 Record = Callable[[Connection, str], None]
-"""Writes an action with this target to the audit log, in the same transaction."""
+"""A callback that writes an audit entry for the given target, in the connection's transaction."""
 
 _NOTICE, _DRILL = "restore notice", "drill"
 
-_NOW = text("SELECT clock_timestamp()")
-_READ = text("SELECT value FROM facts WHERE name = :name")
-_REMOVE = text("DELETE FROM facts WHERE name = :name RETURNING value")
-_STORE = text("""
+_SELECT_NOW = text("SELECT clock_timestamp()")
+_SELECT_FACT = text("SELECT value FROM facts WHERE name = :name")
+_DELETE_FACT = text("DELETE FROM facts WHERE name = :name RETURNING value")
+_SET_FACT = text("""
 INSERT INTO facts (name, value) VALUES (:name, :value)
 ON CONFLICT (name) DO UPDATE SET value = excluded.value
 """)
 
-_END_ACCESS = text("""
+_REVOKE_SESSIONS_AND_LINKS = text("""
 WITH signed_out AS (DELETE FROM sessions), unlinked AS (DELETE FROM password_links)
 DELETE FROM address_changes WHERE NOT is_done
 """)
 
-# Only the clock knows of positions that were given out after a backup, or after an earlier restore
-# of the same file. No site gives out 100,000 a second, so none overtakes the clock. Until the year
-# 2286 the result has 15 digits, which a double holds exactly.
+# Positions issued after the backup, or after an earlier restore of it, are unknown. So jump to the
+# Unix time multiplied by 100,000: no site issues that many positions a second. Until the year 2286
+# the result has 15 digits, which a double holds exactly.
 _ADVANCE_POSITIONS = text("""
 SELECT setval('positions', greatest(
     next_position(), CAST(extract(epoch FROM clock_timestamp()) * 100000 AS bigint)
@@ -45,20 +48,20 @@ SELECT setval('positions', greatest(
 
 @dataclass(frozen=True, slots=True)
 class RestoreNotice:
-    """When a backup was made and restored, and what an operator has to do about the gap."""
+    """The notice shown to operators after a restore. `made_at` is when the backup was made."""
 
     made_at: datetime
     restored_at: datetime
 
     @classmethod
     def parse(cls, fact: str | None) -> "RestoreNotice | None":
-        """Return the notice that a fact holds; None if there is no such fact."""
+        """Decode the JSON value of a row of `facts`; return None if the row is missing."""
         return None if fact is None else msgspec.json.decode(fact, type=cls)
 
     @property
     def summary(self) -> str:
         """Both times and the backup's age, in sentences."""
-        times = _minute(self.made_at), _minute(self.restored_at)
+        times = _format_time(self.made_at), _format_time(self.restored_at)
         if self.restored_at < self.made_at:
             return _(
                 "A backup of {} was restored on {}, so a clock is wrong. If it is the database’s,"
@@ -74,7 +77,7 @@ class RestoreNotice:
 
     @property
     def checklist(self) -> tuple[str, ...]:
-        """The changes whose loss lets somebody in, or shows, sends or spends something again."""
+        """The changes to repeat, since losing them would grant access, send data or cost money."""
         return (
             _("Disable or delete accounts, and take away roles."),
             _("Change passwords, addresses and second factors."),
@@ -86,7 +89,7 @@ class RestoreNotice:
 
     @property
     def effects(self) -> tuple[str, ...]:
-        """What people will notice."""
+        """The side effects of the restore that users will notice."""
         return (
             _("All sessions and open password links were ended: repeat open invitations."),
             _("News from after the backup may be sent again."),
@@ -96,23 +99,23 @@ class RestoreNotice:
 def note_restore(
     connection: Connection, made_at: datetime, record: Record, *, as_drill: bool
 ) -> RestoreNotice:
-    """End sessions and password links, move positions on, and record the restore of a backup."""
-    connection.execute(_END_ACCESS)
+    """Revoke sessions and password links, advance the positions, and record the restore."""
+    connection.execute(_REVOKE_SESSIONS_AND_LINKS)
     connection.execute(_ADVANCE_POSITIONS)
-    notice = RestoreNotice(made_at, connection.execute(_NOW).scalar_one())
-    connection.execute(_REMOVE, {"name": _DRILL})  # The backup may be that of a drill.
+    notice = RestoreNotice(made_at, connection.execute(_SELECT_NOW).scalar_one())
+    connection.execute(_DELETE_FACT, {"name": _DRILL})  # The backup may be that of a drill.
     for name in (_NOTICE, _DRILL) if as_drill else (_NOTICE,):
-        connection.execute(_STORE, {"name": name, "value": msgspec.json.encode(notice).decode()})
+        connection.execute(_SET_FACT, {"name": name, "value": msgspec.json.encode(notice).decode()})
     record(connection, _audit_target(notice))
     return notice
 
 
 def go_live(connection: Connection, record: Record) -> RestoreNotice | None:
-    """Turn a drill into a plain restore of this moment, and return the new notice.
+    """Turn a drill into a real restore dated now, and return the new notice.
 
-    A database that is no drill only moves its positions on, and has no notice.
+    If the database is not a drill, only advance the positions, audit that, and return None.
     """
-    if drill := RestoreNotice.parse(connection.scalar(_REMOVE, {"name": _DRILL})):
+    if drill := RestoreNotice.parse(connection.scalar(_DELETE_FACT, {"name": _DRILL})):
         return note_restore(connection, drill.made_at, record, as_drill=False)
     connection.execute(_ADVANCE_POSITIONS)
     record(connection, "database")
@@ -120,27 +123,27 @@ def go_live(connection: Connection, record: Record) -> RestoreNotice | None:
 
 
 def is_drill(engine: Engine) -> bool:
-    """Return whether the database is a copy that must send nothing and ask no source."""
+    """Return whether the database is a rehearsal copy that must send no mail or requests."""
     with translated(), engine.begin() as connection:
-        return connection.scalar(_READ, {"name": _DRILL}) is not None
+        return connection.scalar(_SELECT_FACT, {"name": _DRILL}) is not None
 
 
 def read_restore_notice(connection: Connection) -> RestoreNotice | None:
     """Return the notice of the last restore, unless an operator has dismissed it."""
-    return RestoreNotice.parse(connection.scalar(_READ, {"name": _NOTICE}))
+    return RestoreNotice.parse(connection.scalar(_SELECT_FACT, {"name": _NOTICE}))
 
 
 def dismiss_restore_notice(connection: Connection, record: Record) -> bool:
-    """Remove the notice, and return whether there was one. A drill stays a drill."""
-    notice = RestoreNotice.parse(connection.scalar(_REMOVE, {"name": _NOTICE}))
+    """Remove the notice, and return whether there was one. This does not end a drill."""
+    notice = RestoreNotice.parse(connection.scalar(_DELETE_FACT, {"name": _NOTICE}))
     if notice:
         record(connection, _audit_target(notice))
     return notice is not None
 
 
 def _audit_target(notice: RestoreNotice) -> str:
-    return f"backup of {_minute(notice.made_at)}"
+    return f"backup of {_format_time(notice.made_at)}"
 
 
-def _minute(moment: datetime) -> str:
+def _format_time(moment: datetime) -> str:
     return f"{moment.astimezone(UTC):%Y-%m-%d %H:%M} UTC"

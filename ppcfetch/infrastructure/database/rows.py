@@ -1,4 +1,4 @@
-"""Quicker access to the columns of rows."""
+"""Convert SQLAlchemy rows to named tuples, whose attributes are faster to read."""
 
 from collections import namedtuple
 from collections.abc import Sequence
@@ -11,7 +11,7 @@ from sqlalchemy import Row
 def as_named_tuple(row: Row[Any]) -> Any:
     """Return a copy of a row whose columns are ten times quicker to read by name.
 
-    It pays off from about ten columns that are read.
+    The copy pays off when about ten or more columns are read.
     """
     return _tuple_class(row._fields)._make(row)
 

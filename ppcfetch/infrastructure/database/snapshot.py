@@ -10,7 +10,7 @@ from ppcfetch.infrastructure.database.engine import is_read_only, translated
 
 @contextmanager
 def snapshot(engine: Engine) -> Iterator[Connection]:
-    """Lend a connection whose statements all see the database as the first one saw it.
+    """Yield a read-only connection whose statements all see the database as the first one saw it.
 
     Raises: DatabaseUnavailable.
     """

@@ -1,4 +1,4 @@
-"""Data that is produced at full speed, and read as slowly as a visitor takes it."""
+"""Buffer a download in a temporary file, so that a slow client does not hold up its producer."""
 
 import os
 from collections.abc import Generator, Iterator
@@ -16,21 +16,23 @@ MAX_READ_BYTES = 1_048_576
 def spooled(parts: Generator[bytes]) -> Generator[bytes]:
     """Yield the bytes of `parts`, which runs in a thread and never waits for the reader.
 
-    What the reader has not taken yet is in a temporary file. An error of `parts` is raised after
-    what came before it. When the reader leaves, `parts` is closed.
-    Raises: Unavailable if the file cannot be written.
+    An error in `parts` is raised after the bytes that preceded it. Closing this generator also
+    closes `parts`.
+    Raises: Unavailable if the temporary file cannot be written.
     """
     with TemporaryFile() as file, ThreadPoolExecutor(1, "spool") as pool:
         spool = _Spool(file)
-        writing = pool.submit(spool.write, parts)
+        producer = pool.submit(spool.write, parts)
         try:
             yield from spool.read()
         finally:
             spool.is_abandoned = True
-        writing.result()
+        producer.result()
 
 
 class _Spool:
+    """A file that one thread appends to while another thread reads it."""
+
     def __init__(self, file: IO[bytes]) -> None:
         self.is_abandoned = False
         self._file = file
@@ -44,25 +46,25 @@ class _Spool:
                 for part in parts:
                     if self.is_abandoned:
                         return
-                    self._keep(part)
+                    self._append(part)
         finally:
             with self._changed:
                 self._is_complete = True
                 self._changed.notify()
 
     def read(self) -> Iterator[bytes]:
-        place = 0
+        offset = 0
         while True:
             with self._changed:
-                while self._size == place and not self._is_complete:
+                while self._size == offset and not self._is_complete:
                     self._changed.wait()
-                size = min(self._size - place, MAX_READ_BYTES)
+                size = min(self._size - offset, MAX_READ_BYTES)
             if not size:
                 return
-            yield os.pread(self._file.fileno(), size, place)
-            place += size
+            yield os.pread(self._file.fileno(), size, offset)
+            offset += size
 
-    def _keep(self, part: bytes) -> None:
+    def _append(self, part: bytes) -> None:
         try:
             self._file.write(part)
             self._file.flush()

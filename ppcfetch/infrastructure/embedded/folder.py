@@ -1,4 +1,7 @@
-"""The small files in a server's folder: lock, password, log, and the name of the socket folder."""
+"""Manage the small files in an embedded server's folder: lock, password, log and socket path.
+
+The embedded servers are the PostgreSQL and Valkey that `ppcfetch up` runs as child processes.
+"""
 
 import contextlib
 import fcntl
@@ -10,12 +13,12 @@ from pathlib import Path
 
 from ppcfetch.errors import ConfigurationError
 
-_LOG_BYTES = 5_000_000
+_MAX_LOG_BYTES = 5_000_000
 # Not the default of `tempfile`: TMPDIR may be a long path.
-_SOCKETS = Path("/tmp")  # noqa: S108 - the folders made in it have mode 0700 and a checked owner
+_SOCKETS_ROOT = Path("/tmp")  # noqa: S108 - the folders made in it have mode 0700 and a checked owner
 _SOCKETS_PREFIX = "ppcfetch-"
-SOCKET_FOLDERS = f"{_SOCKETS}/{_SOCKETS_PREFIX}"
-"""How the path of every socket folder begins."""
+SOCKET_FOLDERS = f"{_SOCKETS_ROOT}/{_SOCKETS_PREFIX}"
+"""The path of every socket folder begins with this prefix."""
 
 
 def lock(folder: Path) -> int:
@@ -23,31 +26,31 @@ def lock(folder: Path) -> int:
 
     The kernel also closes it when this process dies. Child processes do not inherit it.
     """
-    file = os.open(folder / "lock", os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW, 0o600)
+    descriptor = os.open(folder / "lock", os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW, 0o600)
     try:
-        fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except BlockingIOError as exc:
-        holder = os.read(file, 32).decode(errors="replace").strip() or "unknown"
-        os.close(file)
+        holder = os.read(descriptor, 32).decode(errors="replace").strip() or "unknown"
+        os.close(descriptor)
         raise ConfigurationError(
             f"{folder} is in use by process {holder}: stop it, or choose another PPCFETCH_DATA_DIR"
         ) from exc
     with contextlib.suppress(OSError):  # On a full disk, the lock holds without its holder's ID.
-        os.ftruncate(file, 0)
-        os.write(file, str(os.getpid()).encode())
-    return file
+        os.ftruncate(descriptor, 0)
+        os.write(descriptor, str(os.getpid()).encode())
+    return descriptor
 
 
 def write(path: Path, text: str) -> None:
-    """Write a file that only its owner can read, completely or not at all."""
-    new = path.with_name(f"{path.name}.new")
-    new.unlink(missing_ok=True)
-    file = os.open(new, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_NOFOLLOW, 0o600)
-    with os.fdopen(file, "w", encoding="utf-8") as stream:
+    """Atomically write a file that only its owner can read."""
+    temporary = path.with_name(f"{path.name}.new")
+    temporary.unlink(missing_ok=True)
+    descriptor = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_NOFOLLOW, 0o600)
+    with os.fdopen(descriptor, "w", encoding="utf-8") as stream:
         stream.write(text)
         stream.flush()
         os.fsync(stream.fileno())
-    new.replace(path)
+    temporary.replace(path)
 
 
 def read(path: Path) -> str | None:
@@ -60,16 +63,16 @@ def read(path: Path) -> str | None:
 
 def password(folder: Path) -> str:
     """Return the server's password, which is created once. It needs no escaping in a URL."""
-    kept = read(folder / "password")
-    if kept is None:
-        kept = secrets.token_urlsafe(24)
-        write(folder / "password", kept)
-    return kept
+    secret = read(folder / "password")
+    if secret is None:
+        secret = secrets.token_urlsafe(24)
+        write(folder / "password", secret)
+    return secret
 
 
 def open_log(path: Path) -> int:
     """Return a descriptor that appends to the log. A long old log is first renamed to ``….1``."""
-    if path.is_file() and path.stat().st_size > _LOG_BYTES:
+    if path.is_file() and path.stat().st_size > _MAX_LOG_BYTES:
         path.replace(path.with_name(f"{path.name}.1"))
     return os.open(path, os.O_WRONLY | os.O_CREAT | os.O_APPEND | os.O_NOFOLLOW, 0o600)
 
@@ -80,13 +83,13 @@ def socket_folder(folder: Path, *, uid: int) -> Path:
     The path of a socket is limited to 107 bytes, which a path in the data folder easily exceeds.
     Only the server's user and root can enter, so no other user can listen there instead.
     """
-    kept = read(folder / "socket")
-    if kept is not None and _usable(Path(kept), uid):
-        return Path(kept)
-    new = Path(tempfile.mkdtemp(prefix=_SOCKETS_PREFIX, dir=_SOCKETS))
-    os.chown(new, uid, -1)
-    write(folder / "socket", str(new))
-    return new
+    stored_path = read(folder / "socket")
+    if stored_path is not None and _try_reuse_socket_folder(Path(stored_path), uid):
+        return Path(stored_path)
+    new_folder = Path(tempfile.mkdtemp(prefix=_SOCKETS_PREFIX, dir=_SOCKETS_ROOT))
+    os.chown(new_folder, uid, -1)
+    write(folder / "socket", str(new_folder))
+    return new_folder
 
 
 def remove_socket_folder(path: Path) -> None:
@@ -97,15 +100,16 @@ def remove_socket_folder(path: Path) -> None:
         path.rmdir()
 
 
-def _usable(path: Path, uid: int) -> bool:
-    if path.parent != _SOCKETS or not path.name.startswith(_SOCKETS_PREFIX):
+def _try_reuse_socket_folder(path: Path, uid: int) -> bool:
+    """Recreate an earlier socket folder if it is missing, and return whether it is safe to use."""
+    if path.parent != _SOCKETS_ROOT or not path.name.startswith(_SOCKETS_PREFIX):
         return False
     try:
         path.mkdir(mode=0o700)
     except FileExistsError:
-        entry = path.lstat()
+        status = path.lstat()
         # Another user may have created it in the meantime: then do not listen there.
-        private = stat.S_ISDIR(entry.st_mode) and not entry.st_mode & 0o077
-        return private and entry.st_uid == uid
+        is_private = stat.S_ISDIR(status.st_mode) and not status.st_mode & 0o077
+        return is_private and status.st_uid == uid
     os.chown(path, uid, -1)
     return True

@@ -1,6 +1,6 @@
-"""Run a Python module in a fork of this process, so that both share the code imported before.
+"""Run a Python module in a fork of this process, sharing the memory of already imported code.
 
-Only for Linux: on macOS, system libraries are not safe in a fork.
+`supervisor` uses this on Linux only: on macOS, system libraries are not fork-safe.
 """
 
 import atexit
@@ -22,12 +22,12 @@ from typing import IO
 from ppcfetch.infrastructure.embedded.launcher import end_with_parent
 
 _POLL_SECONDS = 0.02
-_ARGUMENTS = slice(45, 47)
-"""Of the fields after the name in /proc/self/stat: where the command line starts and ends."""
+_ARGV_BOUNDS = slice(45, 47)
+"""The fields of /proc/self/stat, counted after the name, with argv's start and end addresses."""
 
 
 class Forked:
-    """Like `start_child` for `python -m module arguments`, with the methods of its result.
+    """A forked child that runs `python -m module arguments`, with an interface like `Popen`.
 
     Other threads of this process must not hold a lock that the module needs.
     """
@@ -35,16 +35,20 @@ class Forked:
     def __init__(
         self, arguments: Sequence[str], *, log: IO[bytes], settings: Mapping[str, str]
     ) -> None:
-        """Start the module, which is the first of the arguments. Raises: OSError."""
-        self._code: int | None = None
-        parent = os.getpid()
+        """Fork and run the module `arguments[0]`, adding `settings` to its environment.
+
+        Only the parent returns. Raises: OSError.
+        """
+        self._exit_code: int | None = None
+        parent_pid = os.getpid()
         sys.stdout.flush()
         sys.stderr.flush()
         gc.freeze()  # A collection writes to every object, which would copy it into each process.
-        # Until the fork has dropped our handlers, they would swallow a signal that it is sent.
+        # Block signals until the child has reset our handlers, which would swallow them.
         mask = signal.pthread_sigmask(signal.SIG_BLOCK, signal.valid_signals())
         try:
-            with warnings.catch_warnings(action="ignore", category=DeprecationWarning):  # threads
+            # Python warns about forking a process that has threads.
+            with warnings.catch_warnings(action="ignore", category=DeprecationWarning):
                 self.pid = os.fork()
         except OSError:
             signal.pthread_sigmask(signal.SIG_SETMASK, mask)
@@ -54,9 +58,9 @@ class Forked:
             return
         code = 1
         try:
-            _detach(parent, log)
+            _detach(parent_pid, log)
             os.environ.update(settings)
-            code = _run(arguments)
+            code = _run_module(arguments)
         except BaseException:  # noqa: BLE001 - printed, as the interpreter does
             traceback.print_exc()
         finally:
@@ -64,10 +68,10 @@ class Forked:
 
     def poll(self) -> int | None:
         """Return the exit code, negative for a signal, or None while it runs."""
-        if self._code is None:
-            ended, status = os.waitpid(self.pid, os.WNOHANG)
-            self._code = os.waitstatus_to_exitcode(status) if ended else None
-        return self._code
+        if self._exit_code is None:
+            exited_pid, status = os.waitpid(self.pid, os.WNOHANG)
+            self._exit_code = os.waitstatus_to_exitcode(status) if exited_pid else None
+        return self._exit_code
 
     def wait(self, timeout: float = float("inf")) -> int:
         """Return the exit code. Raises: subprocess.TimeoutExpired."""
@@ -79,47 +83,53 @@ class Forked:
         return code
 
     def send_signal(self, number: int) -> None:
-        """Send a signal, unless it has ended."""
+        """Send a signal, unless the child has exited."""
         if self.poll() is None:
             os.kill(self.pid, number)
 
 
-def _detach(parent: int, log: IO[bytes]) -> None:
+def _detach(parent_pid: int, log: IO[bytes]) -> None:
     """Give up the parent's terminal, files, locks and handlers."""
     atexit._clear()  # noqa: SLF001 - as multiprocessing does
     os.setsid()
     os.umask(0o077)
-    nothing = os.open(os.devnull, os.O_RDWR)
-    os.dup2(nothing, 0)
+    devnull = os.open(os.devnull, os.O_RDWR)
+    os.dup2(devnull, 0)
     os.dup2(log.fileno(), 1)
     os.dup2(log.fileno(), 2)
-    # The numbers stay taken, or a file object of the parent could write to a new connection.
-    for number in {int(one.name) for one in Path("/proc/self/fd").iterdir()} - {0, 1, 2, nothing}:
-        os.dup2(nothing, number, inheritable=False)
+    # Point inherited descriptors at /dev/null. If they were closed, a new connection could reuse a
+    # number that an inherited file object still writes to.
+    for number in {int(entry.name) for entry in Path("/proc/self/fd").iterdir()} - {
+        0,
+        1,
+        2,
+        devnull,
+    }:
+        os.dup2(devnull, number, inheritable=False)
     signal.signal(signal.SIGINT, signal.default_int_handler)
     for number in (signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, signal.SIG_DFL)
-    end_with_parent(parent, signal.SIGTERM)
+    end_with_parent(parent_pid, signal.SIGTERM)
     signal.pthread_sigmask(signal.SIG_SETMASK, [])
 
 
-def _run(arguments: Sequence[str]) -> int:
+def _run_module(arguments: Sequence[str]) -> int:
     """Run a module as `python -m` does, and return its exit code."""
     with suppress(OSError):
-        _show_in_process_list(" ".join(arguments))
+        _set_process_title(" ".join(arguments))
     sys.argv = list(arguments)
     try:
         runpy.run_module(arguments[0], run_name="__main__", alter_sys=True)
-    except SystemExit as end:
-        if end.code is None or isinstance(end.code, int):
-            return end.code or 0
-        sys.stderr.write(f"{end.code}\n")
+    except SystemExit as exited:
+        if exited.code is None or isinstance(exited.code, int):
+            return exited.code or 0
+        sys.stderr.write(f"{exited.code}\n")
         return 1
     return 0
 
 
 def _exit(code: int) -> None:
-    """End as the interpreter does, but never return: the callers' clean-up is the parent's."""
+    """Run exit handlers and exit without unwinding: the callers' clean-up is for the parent."""
     try:
         atexit._run_exitfuncs()  # noqa: SLF001 - as multiprocessing does
         sys.stdout.flush()
@@ -128,9 +138,9 @@ def _exit(code: int) -> None:
         os._exit(code)
 
 
-def _show_in_process_list(title: str) -> None:
-    """Overwrite the parent's command line, as far as it has room; Python keeps a copy."""
+def _set_process_title(title: str) -> None:
+    """Overwrite argv, which `ps` shows, with as much of `title` as fits. Python keeps a copy."""
     fields = Path("/proc/self/stat").read_bytes().rpartition(b")")[2].split()
-    start, end = map(int, fields[_ARGUMENTS])
-    if room := end - start:
-        ctypes.memmove(start, os.fsencode(title)[: room - 1].ljust(room, b"\0"), room)
+    start, end = map(int, fields[_ARGV_BOUNDS])
+    if size := end - start:
+        ctypes.memmove(start, os.fsencode(title)[: size - 1].ljust(size, b"\0"), size)

@@ -1,4 +1,4 @@
-"""Find the servers that this machine has from their distributors, who keep them up to date."""
+"""Find PostgreSQL, Valkey and Redis from system packages, which get the distribution's updates."""
 
 import os
 import re
@@ -16,41 +16,48 @@ POSTGRES_FOLDERS = (
     "usr/pgsql-*/bin",  # PostgreSQL's own packages for Red Hat
     "opt/homebrew/opt/postgresql@*/bin",
 )
-"""Below the root; these are not on the PATH."""
-_VERSION = re.compile(r"(?:\(PostgreSQL\) | v=)(\d+)\.(\d+)")
-_SECONDS = 20
+"""Glob patterns, relative to `/`, for installations that are not on the PATH."""
+_VERSION_PATTERN = re.compile(r"(?:\(PostgreSQL\) | v=)(\d+)\.(\d+)")
+_TIMEOUT_SECONDS = 20
 
 
 @dataclass(frozen=True, slots=True)
 class Installed:
-    """The program of a server, and its major and minor version."""
+    """A server's executable, and its major and minor version."""
 
     program: Path
     version: tuple[int, int]
 
 
 def postgres_servers() -> list[Installed]:
-    """Return those that are recent enough and can create a database, newest first."""
+    """Return the supported PostgreSQL installations that include `initdb`, newest first."""
     folders = [Path(folder).absolute() for folder in os.get_exec_path()]
-    folders += [found for pattern in POSTGRES_FOLDERS for found in Path("/").glob(pattern)]
+    folders += [folder for pattern in POSTGRES_FOLDERS for folder in Path("/").glob(pattern)]
     programs = [folder / "postgres" for folder in folders if os.access(folder / "initdb", os.X_OK)]
-    return sorted(_recent(programs, OLDEST_POSTGRES), key=lambda one: one.version, reverse=True)
+    return sorted(
+        _filter_by_version(programs, OLDEST_POSTGRES),
+        key=lambda server: server.version,
+        reverse=True,
+    )
 
 
 def stream_servers() -> list[Installed]:
-    """Return Valkey and Redis, in this order, as far as they are recent enough."""
-    # Links are not followed: Debian's program does what the name under which it is run says.
-    found = filter(None, map(shutil.which, ("valkey-server", "redis-server")))
-    return list(_recent((Path(program).absolute() for program in found), OLDEST_REDIS))
+    """Return the supported installations of Valkey and Redis, in that order."""
+    # Do not resolve symlinks: Debian's executable behaves according to the name that it is run by.
+    paths = filter(None, map(shutil.which, ("valkey-server", "redis-server")))
+    return list(_filter_by_version((Path(program).absolute() for program in paths), OLDEST_REDIS))
 
 
-def _recent(programs: Iterable[Path], oldest: tuple[int, int]) -> Iterator[Installed]:
+def _filter_by_version(programs: Iterable[Path], minimum: tuple[int, int]) -> Iterator[Installed]:
     for program in dict.fromkeys(programs):
-        said = ""
+        output = ""
         with suppress(OSError, subprocess.SubprocessError):
-            said = subprocess.check_output(
-                [program, "--version"], stderr=subprocess.DEVNULL, text=True, timeout=_SECONDS
+            output = subprocess.check_output(
+                [program, "--version"],
+                stderr=subprocess.DEVNULL,
+                text=True,
+                timeout=_TIMEOUT_SECONDS,
             )
-        found = _VERSION.search(said)
-        if found and (version := (int(found[1]), int(found[2]))) >= oldest:
+        match = _VERSION_PATTERN.search(output)
+        if match and (version := (int(match[1]), int(match[2]))) >= minimum:
             yield Installed(program, version)

@@ -1,10 +1,10 @@
-"""Replace this process by a server that runs as another user and ends with its parent.
+"""A wrapper script that switches user, arranges to die with its parent, and execs a program.
 
-This file is run as a program. ``preexec_fn`` would do the same after the fork, but can deadlock a
-process that has threads. The user is changed first, because that resets the death signal.
+`process.start_child` runs it. ``preexec_fn`` could do the same, but can deadlock a process that has
+threads. The user is changed first, because that resets the parent-death signal.
 
-Arguments: process ID of the parent, user ID and group ID (-1 keeps them), death signal, program,
-its arguments.
+Arguments: the parent's PID, user ID and group ID (-1 keeps them), parent-death signal, the program,
+and its arguments.
 """
 
 import ctypes
@@ -16,7 +16,7 @@ _PR_SET_PDEATHSIG = 1
 
 
 def main(arguments: list[str]) -> None:
-    """Become the server, or exit if the parent has already ended."""
+    """Exec the program, or exit if the parent has already ended."""
     parent, user, group, death_signal = (int(text) for text in arguments[:4])
     # Python ignores these two signals, and the server would inherit that.
     signal.signal(signal.SIGPIPE, signal.SIG_DFL)

@@ -1,4 +1,7 @@
-"""Start and stop server processes, including those that an earlier run left behind."""
+"""Start and stop the child processes of `ppcfetch up`, such as PostgreSQL and Valkey.
+
+Also finds and kills server processes that an earlier run left behind.
+"""
 
 import contextlib
 import os
@@ -18,8 +21,8 @@ from ppcfetch.infrastructure.embedded.system_user import Account
 PROCESS_TABLE = Path("/proc")
 """Where Linux lists its processes. Other systems have no such folder."""
 _POLL_SECONDS = 0.02
-_POLITE_SECONDS = 30.0  # a server writes its memory to disk before it ends
-_FIRM_SECONDS = 5.0
+_GRACEFUL_SECONDS = 30.0  # a server writes its memory to disk before it ends
+_FORCED_SECONDS = 5.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,18 +34,20 @@ class Launch:
     """The server's working folder, by which we recognize its processes."""
     account: Account
     polite: signal.Signals
+    """The signal for a graceful shutdown."""
     firm: signal.Signals = signal.SIGKILL
+    """The signal to send if the graceful shutdown times out."""
     inherited: Sequence[int] = ()
     """File descriptors that stay open in the server."""
     process_table: Path = PROCESS_TABLE
 
 
 def spawn(launch: Launch, *, log: int) -> subprocess.Popen[bytes]:
-    """Start the server; see `start_child`."""
+    """Start a server in a minimal environment, with its output going to the descriptor `log`."""
     return start_child(
         launch.command,
         log=log,
-        # Without padding, glibc gives memory back after each planned statement, and asks again.
+        # Without padding, glibc releases and reallocates memory for each planned statement.
         environment={"LC_ALL": "C", "PATH": "/usr/bin:/bin", "MALLOC_TOP_PAD_": str(4 * 2**20)},
         folder=Path("/"),
         death_signal=launch.polite,
@@ -61,15 +66,15 @@ def start_child(
     account: Account | None = None,
     inherited: Sequence[int] = (),
 ) -> subprocess.Popen[bytes]:
-    """Start a program that ends with us, in a session of its own so that Ctrl-C only reaches us.
+    """Start a child that dies with this process, in a new session so that Ctrl-C misses it.
 
     On Linux the kernel sends the death signal when the *thread* that called this function ends, so
     call it from a thread that lives long enough, such as the main thread.
     """
     user, group = (account.uid, account.gid) if account and account.switch else (-1, -1)
-    before = [os.getpid(), user, group, int(death_signal)]
+    launcher_args = [os.getpid(), user, group, int(death_signal)]
     return subprocess.Popen(
-        [sys.executable, "-I", "-S", launcher.__file__, *map(str, before), *command],
+        [sys.executable, "-I", "-S", launcher.__file__, *map(str, launcher_args), *command],
         stdin=subprocess.DEVNULL,
         stdout=log,
         stderr=log,
@@ -83,30 +88,30 @@ def start_child(
 def end(process: subprocess.Popen[bytes], launch: Launch) -> None:
     """Stop a child process with increasing force, even if it is suspended."""
     steps = (
-        (launch.polite, _POLITE_SECONDS),
-        (launch.firm, _FIRM_SECONDS),
-        (signal.SIGKILL, _FIRM_SECONDS),
+        (launch.polite, _GRACEFUL_SECONDS),
+        (launch.firm, _FORCED_SECONDS),
+        (signal.SIGKILL, _FORCED_SECONDS),
     )
-    for number, patience in steps:
-        process.send_signal(number)
+    for signum, timeout in steps:
+        process.send_signal(signum)
         process.send_signal(signal.SIGCONT)
         with contextlib.suppress(subprocess.TimeoutExpired):
-            process.wait(patience)
+            process.wait(timeout)
             return
     raise ConfigurationError(f"process {process.pid} does not end, even when killed")
 
 
 def clear(launch: Launch) -> None:
-    """Wait until processes that an earlier run left in the folder have ended; kill them at last.
+    """Wait for leftover server processes to exit, and kill them after a timeout.
 
-    They were asked to stop when their parent ended. Call this only while you have the folder's
-    lock: then no running server can be among them.
+    They were signalled when their parent died, but may be suspended, hence SIGCONT. Call this only
+    while holding the folder's lock, which ensures that no server in use is among them.
     """
-    for number, patience in ((signal.SIGCONT, _POLITE_SECONDS), (signal.SIGKILL, _FIRM_SECONDS)):
+    for signum, timeout in ((signal.SIGCONT, _GRACEFUL_SECONDS), (signal.SIGKILL, _FORCED_SECONDS)):
         for pid in survivors(launch):
             with contextlib.suppress(ProcessLookupError):
-                os.kill(pid, number)
-        if _gone(launch, patience):
+                os.kill(pid, signum)
+        if _wait_until_gone(launch, timeout):
             return
     raise ConfigurationError(
         f"processes {survivors(launch)} in {launch.inside} do not end: stop them manually"
@@ -114,32 +119,32 @@ def clear(launch: Launch) -> None:
 
 
 def survivors(launch: Launch) -> list[int]:
-    """Return the processes with the server's program, user and working folder.
+    """Return the PIDs of the processes with the server's executable, user and working folder.
 
     The list is empty on systems without ``/proc``, where only the server's own checks remain.
     """
     program = Path(launch.command[0]).name[:15]  # the kernel stores 15 characters
-    inside = launch.inside.resolve()
+    cwd = launch.inside.resolve()
     return [
         int(entry.name)
         for entry in launch.process_table.glob("[0-9]*")
-        if _matches(entry, program=program, inside=inside, uid=launch.account.uid)
+        if _is_server_process(entry, program=program, cwd=cwd, uid=launch.account.uid)
     ]
 
 
-def _matches(entry: Path, *, program: str, inside: Path, uid: int) -> bool:
+def _is_server_process(entry: Path, *, program: str, cwd: Path, uid: int) -> bool:
     try:
         return (
             entry.stat().st_uid == uid
             and (entry / "comm").read_text().strip() == program
-            and (entry / "cwd").readlink() == inside
+            and (entry / "cwd").readlink() == cwd
         )
     except OSError:  # it has just ended, or belongs to another user
         return False
 
 
-def _gone(launch: Launch, patience: float) -> bool:
-    deadline = time.monotonic() + patience
+def _wait_until_gone(launch: Launch, timeout: float) -> bool:
+    deadline = time.monotonic() + timeout
     while survivors(launch):
         if time.monotonic() > deadline:
             return False

@@ -10,51 +10,51 @@ from ppcfetch.errors import ConfigurationError
 from ppcfetch.infrastructure.embedded import folder as files
 from ppcfetch.infrastructure.embedded.server import PROGRAM
 
-_FILE = "running.json"
+_ADDRESSES_FILE = "running.json"
 
 
 @dataclass(frozen=True, slots=True)
 class Addresses:
-    """The addresses that every process needs. They may contain passwords."""
+    """The server URLs, which may contain passwords, and whether the ad archive is an emulator."""
 
     database: str = field(repr=False)
     redis: str = field(repr=False)
     archive: str
     emulated: bool
     source: str | None = None
-    """The name of the source at `archive`, if one was chosen. Its key is never written down."""
+    """The source (way to read the archive), if one was chosen. Its API key is never stored here."""
 
 
 def announce(data_dir: Path, addresses: Addresses) -> None:
     """Write the addresses to a file that only this user can read."""
-    known = {name: value for name, value in asdict(addresses).items() if value is not None}
-    files.write(data_dir / _FILE, json.dumps(known))
+    fields = {name: value for name, value in asdict(addresses).items() if value is not None}
+    files.write(data_dir / _ADDRESSES_FILE, json.dumps(fields))
 
 
 def withdraw(data_dir: Path) -> None:
-    """Remove the file again."""
-    (data_dir / _FILE).unlink(missing_ok=True)
+    """Delete the file that `announce` wrote."""
+    (data_dir / _ADDRESSES_FILE).unlink(missing_ok=True)
 
 
 def find(data_dir: Path) -> Addresses | None:
-    """Return the addresses of what runs in the data folder, or None if nothing does.
+    """Return the addresses of the data folder's running servers, or None if none runs.
 
     Raises: ConfigurationError if the file is damaged or belongs to another user.
     """
     if not _is_running(data_dir):
         return None
     try:
-        text = files.read(data_dir / _FILE)
+        text = files.read(data_dir / _ADDRESSES_FILE)
         return Addresses(**json.loads(text)) if text else None
     except (OSError, TypeError, ValueError) as exc:
-        message = f"{data_dir / _FILE} cannot be read: start ppcfetch up again ({exc})"
+        message = f"{data_dir / _ADDRESSES_FILE} cannot be read: start ppcfetch up again ({exc})"
         raise ConfigurationError(message) from exc
 
 
 def ignore_libpq_variables(database: str) -> None:
-    """Remove PGOPTIONS and its like from our environment, if the address is an embedded server's.
+    """Unset all `PG*` environment variables if the URL `database` is an embedded server's.
 
-    They are meant for another database. No address can override all of them, such as PGSERVICE.
+    They are meant for another database, and a URL cannot override some of them, such as PGSERVICE.
     """
     if f"@/postgres?host={files.SOCKET_FOLDERS}" in database:
         for name in [name for name in os.environ if name.startswith("PG")]:
@@ -62,7 +62,7 @@ def ignore_libpq_variables(database: str) -> None:
 
 
 def program_of(data_dir: Path, server: str) -> str | None:
-    """Return the program that ran last in the folder of a server, "postgres" or "valkey"."""
+    """Return the path of the executable last used for `server`, "postgres" or "valkey"."""
     return files.read(data_dir / server / PROGRAM)
 
 

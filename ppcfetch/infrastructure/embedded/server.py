@@ -1,4 +1,4 @@
-"""Start, watch and stop an embedded server, whatever its kind."""
+"""The base class for PostgreSQL and Valkey as `ppcfetch up` runs them: as child processes."""
 
 import contextlib
 import errno
@@ -16,20 +16,20 @@ from ppcfetch.infrastructure.embedded import folder as files
 from ppcfetch.infrastructure.embedded.process import Launch, clear, end, spawn
 
 PROGRAM = "program"
-"""The file in a server's folder that names the program which ran there last."""
+"""The name of the file, in a server's folder, that holds the path of the executable last used."""
 _POLL_SECONDS = 0.02
-_READY_SECONDS = 120.0  # after a crash, a server first replays its log
-_LOG_LINE = 300
-_NO_ROOM_BYTES = 2**24  # PostgreSQL writes its log in files of this size
-_FULL_DISK = "the disk is full: make room"
+_STARTUP_SECONDS = 120.0  # after a crash, a server first replays its log
+_MAX_QUOTE_LENGTH = 300
+_MIN_FREE_BYTES = 2**24  # PostgreSQL writes its log in files of this size
+_DISK_FULL_ADVICE = "the disk is full: make room"
 
 
 class EmbeddedServer(ABC):
-    """A server with its data in one folder, which ends with this process.
+    """A server that keeps its data in one folder and exits when this process does.
 
     It only listens on a private socket.
 
-    Start it from a thread that lives as long as the server should (see ``process.spawn``). If the
+    Start it from a thread that lives as long as the server should (see `start_child`). If the
     server dies, ``start`` brings it back with the same data and address. ``start`` raises
     ConfigurationError if the server cannot run, and the message says what to do.
     """
@@ -45,15 +45,15 @@ class EmbeddedServer(ABC):
         self._socket: Path | None = None
         self._password = ""
         self.loss: str | None = None
-        """What the last start had to give up, in a sentence."""
+        """A message for the user if the last start had to discard data; otherwise None."""
 
     def start(self) -> None:
         """Start the server unless it is running, and wait until it answers."""
         if self.alive():
             return
         self.loss = None
-        with contextlib.ExitStack() as undo:
-            undo.callback(self.stop)
+        with contextlib.ExitStack() as cleanup:
+            cleanup.callback(self.stop)
             try:
                 self._launch = self._prepare()
                 clear(self._launch)
@@ -62,12 +62,12 @@ class EmbeddedServer(ABC):
             except OSError as exc:
                 advice = "check its owner and mode, or choose another PPCFETCH_DATA_DIR"
                 if exc.errno in {errno.ENOSPC, errno.EDQUOT}:
-                    advice = _FULL_DISK
+                    advice = _DISK_FULL_ADVICE
                 raise ConfigurationError(
                     f"{self.name} cannot use {exc.filename or self.folder}: {exc.strerror}; "
                     f"{advice}"
                 ) from exc
-            undo.pop_all()
+            cleanup.pop_all()
 
     def stop(self) -> None:
         """Stop the server if it is running, and unlock its folder."""
@@ -104,7 +104,7 @@ class EmbeddedServer(ABC):
 
     @property
     def url(self) -> str:
-        """The address, including the password. It stays the same after a restart."""
+        """The connection URL, including the password. It stays the same after a restart."""
         if self._socket is None:
             raise ConfigurationError(f"{self.name} in {self.folder} has not been started")
         return self._address(self._socket)
@@ -136,30 +136,33 @@ class EmbeddedServer(ABC):
 
     @abstractmethod
     def _address(self, socket: Path) -> str:
-        """Return the address for clients."""
+        """Return the connection URL, given the folder of the server's socket."""
 
-    def _claim(self, folder: Path) -> None:
+    def _lock_folder(self, folder: Path) -> None:
         if folder not in self._locks:
             self._locks[folder] = files.lock(folder)
 
     def _run(self, launch: Launch) -> None:
+        """Spawn the server and wait until it is ready."""
         log = files.open_log(self.log)
         try:
             self._process = spawn(launch, log=log)
         finally:
             os.close(log)
-        deadline = time.monotonic() + _READY_SECONDS
+        deadline = time.monotonic() + _STARTUP_SECONDS
         while not self._ready(self._process.pid):
             with contextlib.suppress(subprocess.TimeoutExpired):
+                # `wait` times out while the server is alive, and returns only if it has exited.
                 self._process.wait(_POLL_SECONDS)
-                raise ConfigurationError(f"{self.name} did not start: {self._last_words()}")
+                raise ConfigurationError(f"{self.name} did not start: {self._failure_reason()}")
             if time.monotonic() > deadline:
                 raise ConfigurationError(
-                    f"{self.name} is not ready after {_READY_SECONDS:.0f} s: see {self.log}"
+                    f"{self.name} is not ready after {_STARTUP_SECONDS:.0f} s: see {self.log}"
                 )
 
-    def _last_words(self) -> str:
-        if shutil.disk_usage(self.folder).free < _NO_ROOM_BYTES:  # The log may lack the reason.
-            return f"{_FULL_DISK} in {self.folder}"
+    def _failure_reason(self) -> str:
+        """Explain a failed start: a full disk, or else the last line of the log."""
+        if shutil.disk_usage(self.folder).free < _MIN_FREE_BYTES:  # The log may lack the reason.
+            return f"{_DISK_FULL_ADVICE} in {self.folder}"
         lines = self.log.read_bytes()[-4096:].decode(errors="replace").strip().splitlines()
-        return f"{lines[-1][:_LOG_LINE] if lines else 'no message'} (see {self.log})"
+        return f"{lines[-1][:_MAX_QUOTE_LENGTH] if lines else 'no message'} (see {self.log})"

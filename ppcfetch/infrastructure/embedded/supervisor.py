@@ -1,4 +1,8 @@
-"""Keep programs running: restart those that die, and stop all of them cleanly."""
+"""Supervise the child processes of `ppcfetch up`, such as the website and the workers.
+
+The supervisor restarts those that die, with exponential backoff, rotates their logs, and stops them
+all at shutdown.
+"""
 
 import contextlib
 import os
@@ -21,10 +25,11 @@ from ppcfetch.infrastructure.embedded.forked import Forked
 from ppcfetch.infrastructure.embedded.process import start_child
 
 POLL_SECONDS = 0.2
-_PROMPT_SECONDS = 0.05
+_OUTPUT_POLL_SECONDS = 0.05
 FIRST_PAUSE_SECONDS = 0.5
 MAX_PAUSE_SECONDS = 30.0
 CALM_SECONDS = 60.0
+"""A program that has run for this long counts as stable, which resets its backoff."""
 MAX_LOG_BYTES = 20_000_000
 LOG_LOOK_SECONDS = 60.0
 EXIT_CONFIGURATION = 2
@@ -32,7 +37,7 @@ EXIT_CONFIGURATION = 2
 
 @dataclass(frozen=True, slots=True)
 class Program:
-    """A program to keep running. Its settings are added to our environment."""
+    """A program to keep running. `settings` are extra environment variables."""
 
     name: str
     command: Sequence[str]
@@ -50,46 +55,47 @@ class Child:
     process: subprocess.Popen[bytes] | Forked | None = None
     started: float = 0.0
     pause: float = 0.0
+    """The latest restart delay; 0 if the program has never died."""
     again: float = 0.0
-    """When to start it again, while `process` is None."""
+    """When to restart the program, while `process` is None."""
     log_looked_at: float = 0.0
 
 
 class Supervisor:
-    """The programs of one `ppcfetch up`. Use it from the main thread only.
+    """Starts, restarts and stops programs. Use it from the main thread only.
 
     The kernel stops the programs when the thread that started them ends, so even a killed
     supervisor leaves none behind.
     """
 
     def __init__(self, *, grace_seconds: float, print_line: Callable[[str], None]) -> None:
-        """Store how long programs may take to stop, and where to report those that died."""
+        """Allow programs `grace_seconds` to stop, and report to the user with `print_line`."""
         self._print_line = print_line
         self.stopping = threading.Event()
         self._children: list[Child] = []
-        self._grace = grace_seconds
+        self._grace_seconds = grace_seconds
 
     def start(self, program: Program) -> None:
         """Start a program and keep it running."""
         child = Child(program)
         self._children.append(child)
-        self._run(child)
+        self._start_child(child)
 
     def run_once(
         self, program: Program, *, is_shown: bool = True, notices: tuple[str, ...] = ()
     ) -> list[str]:
-        """Run a program to its end and return its output; kill it when `stopping` is set.
+        """Run a program to completion and return its output lines; kill it on `stopping`.
 
-        With `is_shown`, each line is also printed as it is written. Otherwise only those are
-        printed that begin with one of the `notices`.
-        Raises: ConfigurationError or PpcFetchError if it fails, as its exit code says.
+        Lines are also printed as they arrive: all of them with `is_shown`, otherwise only lines
+        that begin with one of the prefixes in `notices`.
+        Raises: ConfigurationError for `EXIT_CONFIGURATION`; PpcFetchError for other failures.
         """
         lines: list[str] = []
         with _open_log(program) as log, program.log.open(encoding="utf-8", errors="replace") as out:
             out.seek(0, os.SEEK_END)
-            process, code = _start(program, log), None
+            process, code = _spawn(program, log), None
             while code is None:
-                if self.stopping.wait(_PROMPT_SECONDS):
+                if self.stopping.wait(_OUTPUT_POLL_SECONDS):
                     process.send_signal(signal.SIGKILL)
                 code = process.poll()
                 for line in out.read().splitlines():
@@ -97,8 +103,10 @@ class Supervisor:
                     if is_shown or line.startswith(notices):
                         self._print_line(line)
         if code and not self.stopping.is_set():
-            error = ConfigurationError if code == EXIT_CONFIGURATION else PpcFetchError
-            raise error(": ".join([f"the {program.name} failed (see {program.log})", *lines[-1:]]))
+            failure = ConfigurationError if code == EXIT_CONFIGURATION else PpcFetchError
+            raise failure(
+                ": ".join([f"the {program.name} failed (see {program.log})", *lines[-1:]])
+            )
         return lines
 
     def watch(self, also: Callable[[], None]) -> None:
@@ -111,16 +119,16 @@ class Supervisor:
             self.look()
 
     def look(self) -> None:
-        """Restart programs that have died, when they are due; `watch` repeats this."""
+        """Poll each program once, and restart those whose restart delay has passed."""
         for child in self._children:
-            self._look_after(child)
+            self._supervise(child)
 
     def stop(self) -> None:
         """Stop all programs, the last one started first, and kill those that take too long."""
-        running = [c for c in reversed(self._children) if c.process is not None]
+        running = [child for child in reversed(self._children) if child.process is not None]
         for child in running:
-            _signal(child, signal.SIGTERM)
-        deadline = time.monotonic() + self._grace
+            _send_signal(child, signal.SIGTERM)
+        deadline = time.monotonic() + self._grace_seconds
         for child in running:
             if child.process is None:
                 continue
@@ -128,25 +136,26 @@ class Supervisor:
                 child.process.wait(max(0.0, deadline - time.monotonic()))
             except subprocess.TimeoutExpired:
                 structlog.get_logger().warning("program.killed", name=child.program.name)
-                _signal(child, signal.SIGKILL)
+                _send_signal(child, signal.SIGKILL)
                 child.process.wait()
             child.process = None
 
-    def _look_after(self, child: Child) -> None:
+    def _supervise(self, child: Child) -> None:
         if child.process is None:
             if time.monotonic() >= child.again:
-                self._run_again(child)
+                self._restart(child)
             return
         code = child.process.poll()
         if code is None:
-            _look_at_log(child)
+            _rotate_log_if_due(child)
             return
-        lived = time.monotonic() - child.started
-        if code == EXIT_CONFIGURATION and child.pause == 0.0 and lived < CALM_SECONDS:
+        uptime = time.monotonic() - child.started
+        # A configuration error soon after the first start is fatal: restarting would not help.
+        if code == EXIT_CONFIGURATION and child.pause == 0.0 and uptime < CALM_SECONDS:
             message = f"{child.program.name} cannot start: see {child.program.log}"
             raise ConfigurationError(message)
         child.process = None
-        _delay_restart(child, calm=lived >= CALM_SECONDS or child.pause == 0.0)
+        _schedule_restart(child, reset_backoff=uptime >= CALM_SECONDS or child.pause == 0.0)
         structlog.get_logger().warning(
             "program.died", name=child.program.name, code=code, again_in_seconds=child.pause
         )
@@ -155,33 +164,33 @@ class Supervisor:
             f" {child.pause:g} s (see {child.program.log})"
         )
 
-    def _run_again(self, child: Child) -> None:
-        """Start it, or try later: a full disk must not stop all other programs."""
+    def _restart(self, child: Child) -> None:
+        """Restart a program, or retry later: a full disk must not stop the other programs."""
         try:
-            self._run(child)
-        except OSError as short:
-            _delay_restart(child, calm=False)
+            self._start_child(child)
+        except OSError as error:
+            _schedule_restart(child, reset_backoff=False)
             name = child.program.name
-            structlog.get_logger().warning("program.not_started", name=name, error=str(short))
+            structlog.get_logger().warning("program.not_started", name=name, error=str(error))
             self._print_line(
-                f"{name} cannot be started ({short}); trying again in {child.pause:g} s"
+                f"{name} cannot be started ({error}); trying again in {child.pause:g} s"
             )
 
-    def _run(self, child: Child) -> None:
+    def _start_child(self, child: Child) -> None:
         program = child.program
         with _open_log(program) as log:
-            child.process = _start(program, log)
+            child.process = _spawn(program, log)
         child.started = time.monotonic()
         structlog.get_logger().info("program.started", name=program.name, pid=child.process.pid)
 
 
 def _open_log(program: Program) -> IO[bytes]:
     program.log.parent.mkdir(parents=True, exist_ok=True)
-    _shorten(program.log)
+    _rotate_log(program.log)
     return open(program.log, "ab", opener=partial(os.open, mode=0o600))
 
 
-def _start(program: Program, log: IO[bytes]) -> subprocess.Popen[bytes] | Forked:
+def _spawn(program: Program, log: IO[bytes]) -> subprocess.Popen[bytes] | Forked:
     if program.shares_code and sys.platform == "linux":
         return Forked(program.command[2:], log=log, settings=program.settings)
     environment = {**os.environ, **program.settings}
@@ -190,35 +199,35 @@ def _start(program: Program, log: IO[bytes]) -> subprocess.Popen[bytes] | Forked
     )
 
 
-def _signal(child: Child, number: signal.Signals) -> None:
+def _send_signal(child: Child, number: signal.Signals) -> None:
     if child.process is not None:
         with contextlib.suppress(ProcessLookupError):
             child.process.send_signal(number)
 
 
-def _delay_restart(child: Child, *, calm: bool) -> None:
-    """Set when to restart a program: soon if it ran well, else after twice the last pause."""
-    longer = min(max(child.pause * 2, FIRST_PAUSE_SECONDS), MAX_PAUSE_SECONDS)
-    child.pause = FIRST_PAUSE_SECONDS if calm else longer
+def _schedule_restart(child: Child, *, reset_backoff: bool) -> None:
+    """Schedule a restart after twice the previous delay, or the minimum with `reset_backoff`."""
+    doubled = min(max(child.pause * 2, FIRST_PAUSE_SECONDS), MAX_PAUSE_SECONDS)
+    child.pause = FIRST_PAUSE_SECONDS if reset_backoff else doubled
     child.again = time.monotonic() + child.pause
 
 
-def _look_at_log(child: Child) -> None:
-    """Shorten the log of a program that runs for months, unless the disk is full."""
+def _rotate_log_if_due(child: Child) -> None:
+    """Periodically rotate a running program's log. Errors, such as a full disk, are only logged."""
     now = time.monotonic()
     if now - child.log_looked_at < LOG_LOOK_SECONDS:
         return
     child.log_looked_at = now
     try:
-        _shorten(child.program.log)
-    except OSError as full:
+        _rotate_log(child.program.log)
+    except OSError as error:
         structlog.get_logger().warning(
-            "log.not_shortened", name=child.program.name, error=str(full)
+            "log.not_shortened", name=child.program.name, error=str(error)
         )
 
 
-def _shorten(log: Path) -> None:
-    """Move a large log to a second file.
+def _rotate_log(log: Path) -> None:
+    """Move the contents of an oversized log to `<log>.1`.
 
     It is copied and emptied, not renamed, because the running program keeps the file open.
     """

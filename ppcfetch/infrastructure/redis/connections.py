@@ -1,7 +1,7 @@
-"""Clients of one server, each with its own connections and without hidden retries.
+"""Create Redis clients with explicit timeouts and no automatic retries, and translate errors.
 
-A client that silently repeats a command doubles every step that is not idempotent, and a
-socket timeout below the blocking time turns each quiet read into an error.
+An automatic retry would repeat commands that are not idempotent. The client for blocking reads gets
+a socket timeout above the blocking time, or every read of an empty stream would fail.
 """
 
 from collections.abc import Iterator
@@ -31,19 +31,20 @@ from ppcfetch.infrastructure.redis import sentinel
 
 ANSWER = timedelta(seconds=5)
 MARGIN = timedelta(seconds=3)
+"""The time that a blocking read may take beyond its blocking time."""
 HEALTH_CHECK_SECONDS = 30
 MAX_TEXT_LENGTH = 200
-_OPTIONS = frozenset(
+_URL_OPTIONS = frozenset(
     {"client_name", "db", "max_connections", "password", "socket_keepalive", "username"}
 )
-"""What an address may say behind its question mark, beside options of TLS."""
+"""The query parameters that a Redis URL may have, besides the `ssl_*` options."""
 
 
 @dataclass(frozen=True, slots=True)
 class Connections:
-    """One client for the blocking read, one for renewals and one for the rest.
+    """Separate clients for blocking stream reads, lease renewals, and all other commands (`rest`).
 
-    A renewal must never wait for a connection that a handler or the reader has in use.
+    Renewing a job's lease must never wait for a connection that a job or the reader is using.
     """
 
     reading: Redis
@@ -57,16 +58,16 @@ class Connections:
 
 
 def connect(url: str, *, block: timedelta, answer: timedelta = ANSWER) -> Connections:
-    """Make the clients; nothing is sent before the first command.
+    """Create the clients. They do not connect until their first command.
 
-    `block` is the longest blocking read, `answer` how long any other reply may take.
-    Raises: ConfigurationError when the address cannot be read.
+    `block` is the longest blocking read, and `answer` is the timeout for all other responses.
+    Raises: ConfigurationError if the URL is invalid.
     """
     margin = min(MARGIN, answer)
     return Connections(
-        reading=_client(url, answer=max(answer, block + margin), connecting=answer),
-        renewing=_client(url, answer=answer, connecting=answer),
-        rest=_client(url, answer=answer, connecting=answer),
+        reading=_make_client(url, timeout=max(answer, block + margin), connecting=answer),
+        renewing=_make_client(url, timeout=answer, connecting=answer),
+        rest=_make_client(url, timeout=answer, connecting=answer),
     )
 
 
@@ -78,27 +79,26 @@ def translated() -> Iterator[None]:
     except RedisTimeoutError as exc:
         raise StreamUnavailable("Redis did not answer in time") from exc
     except RedisConnectionError as exc:
-        raise StreamUnavailable(f"Redis cannot be reached: {_short(exc)}") from exc
+        raise StreamUnavailable(f"Redis cannot be reached: {_error_text(exc)}") from exc
     except (AskError, ClusterDownError) as exc:  # MovedError is an AskError
         raise StreamUnavailable("this Redis is a cluster; ppcfetch needs a single server") from exc
     except RedisError as exc:
-        raise StreamUnavailable(f"Redis refused: {_short(exc)}") from exc
+        raise StreamUnavailable(f"Redis refused: {_error_text(exc)}") from exc
 
 
 def command(client: Redis, *words: str | int) -> Any:
-    """Return the reply to one command; raises the driver's errors: call it in `translated`."""
+    """Run a raw command and return its response. Call this inside `translated`."""
     return client.execute_command(*words)  # type: ignore[no-untyped-call]
 
 
-class _Client(Redis):
-    """Drops its connections when the server stops being the one that takes writes.
+class _FailoverClient(Redis):
+    """A client that drops its idle connections when the server is no longer the primary.
 
-    After a fail-over the address may lead to another server, but open connections still lead to
-    the old one.
+    After a failover the URL may lead to a new server, while open connections still lead to the old.
     """
 
     def execute_command(self, *args: Any, **options: Any) -> Any:
-        """Run one command; after such a refusal the next one connects again."""
+        """Run a command. If the server is not a working primary, reconnect for the next one."""
         try:
             return super().execute_command(*args, **options)  # type: ignore[no-untyped-call]
         except (BusyLoadingError, ResponseError) as exc:
@@ -113,17 +113,20 @@ def _is_from_wrong_server(exc: RedisError) -> bool:
     return isinstance(exc, refusals) or "-READONLY " in str(exc)
 
 
-def _client(url: str, *, answer: timedelta, connecting: timedelta) -> Redis:
-    return _Client.from_pool(make_pool(url, answer=answer, connecting=connecting))
+def _make_client(url: str, *, timeout: timedelta, connecting: timedelta) -> Redis:
+    return _FailoverClient.from_pool(make_pool(url, answer=timeout, connecting=connecting))
 
 
 def make_pool(url: str, *, answer: timedelta, connecting: timedelta) -> ConnectionPool:
-    """Return connections with these deadlines. Raises: ConfigurationError."""
+    """Return a pool with a response timeout (`answer`) and a connect timeout (`connecting`).
+
+    Raises: ConfigurationError if the URL is invalid.
+    """
     has_sentinels = url.startswith(sentinel.SCHEMES)
     if not has_sentinels:
-        _require_database(url)
+        _validate_database_number(url)
     try:
-        _refuse_options(url, _OPTIONS | sentinel.OPTIONS if has_sentinels else _OPTIONS)
+        _validate_options(url, _URL_OPTIONS | sentinel.OPTIONS if has_sentinels else _URL_OPTIONS)
         pool = (sentinel.sentinel_pool if has_sentinels else ConnectionPool.from_url)(
             url,
             # RESP2 on purpose: replies have one shape on all servers, and the client sends no
@@ -135,13 +138,13 @@ def make_pool(url: str, *, answer: timedelta, connecting: timedelta) -> Connecti
             socket_connect_timeout=connecting.total_seconds(),
             health_check_interval=HEALTH_CHECK_SECONDS,
         )
-        pool.make_connection()  # not connected, but all options are read
+        pool.make_connection()  # validates the options without connecting
     except (TypeError, RedisError):
         raise ConfigurationError(
             "the Redis address has an option of TLS that is wrong, or that only rediss:// takes"
         ) from None
     except ValueError:
-        # The driver's text may quote the address, and with it the password.
+        # The driver's text may quote the URL, and with it the password.
         raise ConfigurationError(
             "the Redis address cannot be read: use redis://, rediss:// or unix://, and write"
             " a / in the password as %2F"
@@ -149,8 +152,8 @@ def make_pool(url: str, *, answer: timedelta, connecting: timedelta) -> Connecti
     return pool
 
 
-def _refuse_options(url: str, allowed: frozenset[str]) -> None:
-    """Refuse options that would change the client's replies or time limits. Raises: ValueError."""
+def _validate_options(url: str, allowed: frozenset[str]) -> None:
+    """Raise ConfigurationError for URL options that could change responses or timeouts."""
     options = url.partition("?")[2]
     if "@" in options:  # The question mark is a part of the password.
         raise ConfigurationError("the Redis address has a ? before its @: write it as %3F")
@@ -161,16 +164,16 @@ def _refuse_options(url: str, allowed: frozenset[str]) -> None:
             )
 
 
-def _require_database(url: str) -> None:
-    """Refuse an address whose last part is not a number: the driver would use database 0."""
-    scheme, _, rest = url.partition("://")
-    database = rest.partition("?")[0].rpartition("@")[2].partition("/")[2].rstrip("/")
+def _validate_database_number(url: str) -> None:
+    """Reject a URL whose path is not a number: the driver would silently use database 0."""
+    scheme, _, location = url.partition("://")
+    database = location.partition("?")[0].rpartition("@")[2].partition("/")[2].rstrip("/")
     if scheme != "unix" and database and not (database.isascii() and database.isdigit()):
         raise ConfigurationError(
             "the Redis address must end with the number of a database, such as redis://host:6379/0"
         )
 
 
-def _short(error: Exception) -> str:
-    """Return the driver's own words; they name host and port but never a user or a password."""
+def _error_text(error: Exception) -> str:
+    """Return the driver's message, truncated. It names host and port, but never credentials."""
     return str(error)[:MAX_TEXT_LENGTH].rstrip(".")

@@ -1,7 +1,7 @@
-"""The site's answers to forms, kept for a moment so that a second click gets the same answer.
+"""Briefly cache the site's responses to forms, so that a double click gets the same response.
 
-An answer may hold a session token or recovery codes, and workers can read and write Redis. So each
-answer is encrypted and signed with a key that only a sender of the same form can derive.
+A response may contain a session token or recovery codes, and workers can read and write Redis. So
+each response is encrypted and signed with a key that only a sender of the same form can derive.
 """
 
 import hashlib
@@ -22,7 +22,7 @@ _POLL_SECONDS = 0.05
 
 
 class FormAnswers:
-    """Answers in Redis, each under its form's secret key. Raises: StreamUnavailable."""
+    """Cached responses, each identified by its form's secret key. Raises: StreamUnavailable."""
 
     def __init__(
         self,
@@ -32,59 +32,59 @@ class FormAnswers:
         life: timedelta = timedelta(seconds=30),
         patience: timedelta = timedelta(seconds=10),
     ) -> None:
-        """Keep answers for `life`, and wait for an unfinished one for `patience`."""
+        """Cache responses for `life`, and wait up to `patience` for one that is pending."""
         self._redis = redis
         self._prefix = f"{keys.prefix}:form:"
-        self._life = life
-        self._patience = patience
+        self._ttl = life
+        self._timeout = patience
 
     def claim(self, key: bytes) -> bytes | None:
-        """Return the answer to an earlier copy of a form, or None if the caller has to answer.
+        """Return the response to an earlier submission, or None if the caller must respond.
 
-        After None, call `keep` or `release`: until then, further copies wait here.
+        After None, call `keep` or `release`: until then, duplicate submissions wait here.
         """
-        deadline = time.monotonic() + self._patience.total_seconds()
+        deadline = time.monotonic() + self._timeout.total_seconds()
         with translated():
-            while not self._redis.set(self._name(key), _PENDING, nx=True, px=self._life):
-                if sealed := command(self._redis, "GET", self._name(key)):
-                    return _opened(key, sealed)
+            while not self._redis.set(self._redis_key(key), _PENDING, nx=True, px=self._ttl):
+                if sealed := command(self._redis, "GET", self._redis_key(key)):
+                    return _unseal(key, sealed)
                 if time.monotonic() > deadline:
                     break
                 time.sleep(_POLL_SECONDS)
         return None
 
     def keep(self, key: bytes, answer: bytes) -> None:
-        """Store the answer for further copies of the form."""
+        """Cache the response for duplicate submissions."""
         with translated():
-            self._redis.set(self._name(key), _sealed(key, answer), px=self._life)
+            self._redis.set(self._redis_key(key), _seal(key, answer), px=self._ttl)
 
     def release(self, key: bytes) -> None:
-        """Let the next copy of the form be handled as a new form."""
+        """Let the next submission of the form be handled as new."""
         with translated():
-            self._redis.delete(self._name(key))
+            self._redis.delete(self._redis_key(key))
 
-    def _name(self, key: bytes) -> str:
+    def _redis_key(self, key: bytes) -> str:
         return self._prefix + hmac.digest(key, b"name", "sha256").hex()
 
 
-def _sealed(key: bytes, plain: bytes) -> bytes:
+def _seal(key: bytes, plaintext: bytes) -> bytes:
     nonce = secrets.token_bytes(_PART_BYTES)
-    body = nonce + _masked(key, nonce, plain)
+    body = nonce + _xor_key_stream(key, nonce, plaintext)
     return _signature(key, body) + body
 
 
-def _opened(key: bytes, sealed: bytes) -> bytes | None:
+def _unseal(key: bytes, sealed: bytes) -> bytes | None:
     signature, body = sealed[:_PART_BYTES], sealed[_PART_BYTES:]
     if not hmac.compare_digest(signature, _signature(key, body)):
         return None
-    return _masked(key, body[:_PART_BYTES], body[_PART_BYTES:])
+    return _xor_key_stream(key, body[:_PART_BYTES], body[_PART_BYTES:])
 
 
 def _signature(key: bytes, body: bytes) -> bytes:
     return hmac.digest(key, b"sign" + body, "sha256")
 
 
-def _masked(key: bytes, nonce: bytes, text: bytes) -> bytes:
+def _xor_key_stream(key: bytes, nonce: bytes, text: bytes) -> bytes:
     """Encrypt or decrypt, with SHAKE256 as the key stream: the standard library has no cipher."""
     stream = hashlib.shake_256(hmac.digest(key, b"mask" + nonce, "sha256")).digest(len(text))
     return (int.from_bytes(text) ^ int.from_bytes(stream)).to_bytes(len(text))

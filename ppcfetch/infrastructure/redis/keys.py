@@ -1,4 +1,8 @@
-"""The names of all keys; one hash tag, so that a script touches one slot of a cluster."""
+"""Names of Redis keys. They share a hash tag, so a Lua script touches only one cluster slot.
+
+A pool is a group of workers with its own stream of jobs. An egress is a route to Google's ad
+archive, such as one proxy.
+"""
 
 from dataclasses import dataclass
 
@@ -25,7 +29,7 @@ class Keys:
 
     @property
     def epoch(self) -> str:
-        """The value that tells whether Redis lost everything."""
+        """A value that is compared with PostgreSQL's copy to detect that Redis lost its data."""
         return f"{self.prefix}:epoch"
 
     @property
@@ -40,12 +44,12 @@ class Keys:
 
     @property
     def database_alarm(self) -> str:
-        """Present while operators know that the database does not work."""
+        """A flag that operators have been notified of the current database outage."""
         return f"{self.prefix}:database-alarm"
 
     @property
     def counts(self) -> str:
-        """The hash of what all processes have counted."""
+        """The hash of metric counters, summed over all processes."""
         return f"{self.prefix}:counts"
 
     def stream(self, pool: Pool) -> str:
@@ -57,12 +61,12 @@ class Keys:
         return f"{self.prefix}:consumer:{name}"
 
     def alive(self, process_key: int) -> str:
-        """The sign of life of a worker that has jobs."""
+        """The heartbeat of a worker process that has jobs."""
         return f"{self.prefix}:alive:{process_key}"
 
     @staticmethod
     def pool_of(name: str) -> Pool | None:
-        """Return the pool of a consumer name such as bulk.1, None when it is none.
+        """Return the pool of a consumer name such as `bulk.1`, or None if it names no pool.
 
         Older releases put the name of the host in front.
         """
@@ -70,12 +74,12 @@ class Keys:
         return Pool(pool) if pool in set(Pool) else None
 
     def pace(self, egress: str) -> str:
-        """The token bucket and the breaker of one way out to the archive."""
+        """The token bucket and circuit breaker of one egress."""
         return f"{self.prefix}:pace:{egress}"
 
     @property
     def paces(self) -> str:
-        """What all ways out share: how many calls in a row remained without an answer."""
+        """The state shared by all egresses: the number of consecutive unanswered requests."""
         return f"{self.prefix}:pace"
 
     @property
@@ -85,9 +89,9 @@ class Keys:
 
     @property
     def live_and_streams(self) -> list[str]:
-        """What every script about live messages touches: the hash, then the pools' streams."""
+        """The keys passed to every script on live messages: `live`, then each pool's stream."""
         return [self.live, *(self.stream(pool) for pool in Pool)]
 
 
 PICTURES, SCRIPTS = Keys("{ppcfetch}:pictures"), Keys("{ppcfetch}:scripts")
-"""For the rate limits of previews, which are on other hosts than the archive."""
+"""Ad previews come from other hosts than the archive, so their rate limits have separate keys."""

@@ -1,4 +1,4 @@
-"""Lua scripts, ready to be called on one client. Each is atomic."""
+"""Load and run a package's Lua scripts, each prefixed with its prelude. Each script is atomic."""
 
 from collections.abc import Mapping, Sequence
 from functools import cache
@@ -18,7 +18,7 @@ Argument = str | bytes | int | float
 
 
 class Scripts:
-    """The scripts of one subject on one client, by the names of their files without the ending."""
+    """The scripts of the package `subject`, registered on a client by file name without `.lua`."""
 
     def __init__(self, client: Redis, subject: str) -> None:
         sources = _read_sources(subject)
@@ -31,8 +31,8 @@ class Scripts:
 
 
 @cache
-def _read_sources(subject: str) -> Mapping[str, str]:
-    folder = files(subject) / "scripts"
+def _read_sources(package: str) -> Mapping[str, str]:
+    folder = files(package) / "scripts"
     prelude = (folder / PRELUDE).read_text(encoding="utf-8")
     return {
         file.name.removesuffix(".lua"): prelude + file.read_text(encoding="utf-8")

@@ -1,8 +1,8 @@
-"""Addresses of a Redis whose primary is named by sentinels.
+"""Connect to a Redis primary that is discovered through Redis Sentinel.
 
-`redis+sentinel://[user:password@]one:26379,two:26379/NAME[/DATABASE]`, or `rediss+sentinel://` for
-TLS to all of them. The login is that of Redis; `sentinel_username` and `sentinel_password` are
-options.
+The URL is `redis+sentinel://[user:password@]one:26379,two:26379/NAME[/DATABASE]`, or
+`rediss+sentinel://` for TLS to all servers. Its credentials are for Redis itself. Those for the
+sentinels go in the query parameters `sentinel_username` and `sentinel_password`.
 """
 
 from typing import Any
@@ -17,64 +17,64 @@ SCHEMES = ("redis+sentinel://", "rediss+sentinel://")
 OPTIONS = frozenset({"sentinel_password", "sentinel_username"})
 PORT = 26379
 MAX_ANSWER_SECONDS = 1.0
-"""Then the next sentinel is asked."""
+"""After this timeout, the next sentinel is tried."""
 _EXAMPLE = "redis+sentinel://:password@one:26379,two:26379/name/0"
 
 
 def sentinel_pool(url: str, **options: Any) -> SentinelConnectionPool:
     """Return a pool whose connections ask for the primary each time they connect.
 
-    Raises: ConfigurationError, without the address.
+    Raises: ConfigurationError, whose message omits the URL.
     """
     try:
-        hosts, name, given = _parse(url)
+        hosts, name, url_options = _parse(url)
     except ValueError:
         raise ConfigurationError(f"the Redis address cannot be read: use {_EXAMPLE}") from None
-    wait = min(options["socket_connect_timeout"], MAX_ANSWER_SECONDS)
-    for_sentinels = {
+    timeout = min(options["socket_connect_timeout"], MAX_ANSWER_SECONDS)
+    sentinel_options = {
         **options,
-        **{key: value for key, value in given.items() if key.startswith("ssl")},
-        "username": given.pop("sentinel_username", None),
-        "password": given.pop("sentinel_password", None),
-        "socket_timeout": wait,
-        "socket_connect_timeout": wait,
+        **{key: value for key, value in url_options.items() if key.startswith("ssl")},
+        "username": url_options.pop("sentinel_username", None),
+        "password": url_options.pop("sentinel_password", None),
+        "socket_timeout": timeout,
+        "socket_connect_timeout": timeout,
     }
-    sentinels = Sentinel(hosts, sentinel_kwargs=for_sentinels)
-    return _Pool(name, sentinels, **options, **given)  # type: ignore[no-untyped-call]
+    sentinels = Sentinel(hosts, sentinel_kwargs=sentinel_options)
+    return _Pool(name, sentinels, **options, **url_options)  # type: ignore[no-untyped-call]
 
 
 def _parse(url: str) -> tuple[list[tuple[str, int]], str, dict[str, Any]]:
     """Return the sentinels, the primary's name and the driver's arguments. Raises: ValueError."""
-    scheme, _, rest = url.partition("://")
-    rest, _, query = rest.partition("?")
-    login, _, rest = rest.rpartition("@")
-    listed, name, *database = rest.rstrip("/").split("/")
-    parts = [urlsplit(f"//{host}") for host in listed.split(",")]
+    scheme, _, location = url.partition("://")
+    location, _, query = location.partition("?")
+    login, _, location = location.rpartition("@")
+    host_list, name, *database = location.rstrip("/").split("/")
+    parts = [urlsplit(f"//{host}") for host in host_list.split(",")]
     hosts = [(part.hostname, part.port or PORT) for part in parts if part.hostname]
     if not name or len(hosts) < len(parts) or {"/", "#"} & set(login):
         raise ValueError
     number = int("/".join(database) or 0)
-    given = parse_url(f"redis://{login}@primary/{number}?{query}")  # type: ignore[no-untyped-call]
-    del given["host"]
-    return hosts, unquote(name), given | {"ssl": scheme.startswith("rediss")}
+    url_options = parse_url(f"redis://{login}@primary/{number}?{query}")  # type: ignore[no-untyped-call]
+    del url_options["host"]
+    return hosts, unquote(name), url_options | {"ssl": scheme.startswith("rediss")}
 
 
 class _Pool(SentinelConnectionPool):
     def get_connection(self, *args: Any, **options: Any) -> Any:
-        """Return a connection. The driver's error begins with all arguments of its clients."""
+        """Return a connection. Replace the driver's error, which dumps all client arguments."""
         try:
             return super().get_connection(*args, **options)
         except MasterNotFoundError as error:
-            why = "the name is wrong, or a failover is under way"
+            reason = "the name is wrong, or a failover is under way"
             if "AuthenticationError" in str(error):
-                why = "they refuse our sentinel_password"
+                reason = "they refuse our sentinel_password"
             elif str(error).count("Error") >= len(self.sentinel_manager.sentinels):
-                why = "none of them answers; check their addresses and the options of TLS"
-            message = f"no sentinel names a working primary {self.service_name!r}: {why}"
+                reason = "none of them answers; check their addresses and the options of TLS"
+            message = f"no sentinel names a working primary {self.service_name!r}: {reason}"
             raise MasterNotFoundError(message) from None
 
     def disconnect(self, inuse_connections: bool = True) -> None:  # noqa: FBT001, FBT002 - the driver's
-        """Close connections; with all of them, also those to the sentinels."""
+        """Close connections. With `inuse_connections`, also disconnect from the sentinels."""
         super().disconnect(inuse_connections)
         if inuse_connections:
             self.sentinel_manager.close()
