@@ -1,4 +1,7 @@
-"""The rows that a report has about each rival, and in its form also those that are left out."""
+"""Lay out a client report's chapters, one per rival, as main rows and collapsed rows of news.
+
+The client sees only the ticked rows. The author's form also shows the unticked ones.
+"""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -15,9 +18,9 @@ from ppcfetch.reporting.reports.mention_rows import is_mention
 class _Row:
     change: Change
     is_told: bool = True
-    """Whether the client reads it."""
+    """Whether the row is in the report that the client sees."""
     has_fields: bool = False
-    """Whether a checkbox and a field for new words stand beside it."""
+    """Whether the form shows a checkbox and a rewording field beside the row."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,9 +28,9 @@ class _Chapter:
     listed: Sequence[_Row]
     folded: Sequence[_Row]
     more: int
-    """The changes that the client is told of by their number."""
+    """How many changes the report counts without showing them as main rows."""
     further: Changes | None = None
-    """In the form, the rival's changes if the further ones have a common checkbox."""
+    """In the form: the rival's changes, if its collapsed rows have a common checkbox."""
     has_ads: bool = False
     is_told: bool = True
 
@@ -36,23 +39,25 @@ def chapters_of(
     report: CompetitorReport, ticked_ads: Mapping[DomainName, Sequence[StoredAd]], *, in_form: bool
 ) -> Mapping[DomainName, _Chapter]:
     """Return a chapter for each rival with rows or figures, those with news first."""
-    told = {one.domain: one for one in report.changes}
-    offered = {one.domain: one for one in report.choices} if in_form else {}
-    with_ads = [domain for domain, one in report.facts.items() if one.ads]
+    included = {rival.domain: rival for rival in report.changes}
+    offered = {rival.domain: rival for rival in report.choices} if in_form else {}
+    with_ads = [domain for domain, facts in report.facts.items() if facts.ads]
     rivals = [domain for domain in report.facts if domain != report.brief.client]
-    if not report.brief.with_acts:  # The author of such an earlier link has seen only rows.
+    if not report.brief.with_acts:  # The author of this link from an old release saw only rows.
         rivals = []
     first = report.brief.period.first
-    with_news = [domain for domain in told if not _has_only_earlier_removal(told[domain], first)]
+    with_news = [
+        domain for domain in included if not _has_only_earlier_removal(included[domain], first)
+    ]
     chapters = {}
-    for domain in dict.fromkeys((*with_news, *rivals, *told, *offered)):
-        chapter = _as_told(told.get(domain) or Changes(domain, (), {}, 0))
-        if own := offered.get(domain):
-            has_further = own.key_of_further not in report.left_out
-            chapter = _as_offered(chapter, own, has_further=has_further)
-        is_told = domain in told or domain in rivals or bool(ticked_ads.get(domain))
-        if is_told or in_form:
-            chapters[domain] = replace(chapter, has_ads=domain in with_ads, is_told=is_told)
+    for domain in dict.fromkeys((*with_news, *rivals, *included, *offered)):
+        chapter = _client_chapter(included.get(domain) or Changes(domain, (), {}, 0))
+        if choices := offered.get(domain):
+            has_further = choices.key_of_further not in report.left_out
+            chapter = _form_chapter(chapter, choices, has_further=has_further)
+        is_included = domain in included or domain in rivals or bool(ticked_ads.get(domain))
+        if is_included or in_form:
+            chapters[domain] = replace(chapter, has_ads=domain in with_ads, is_told=is_included)
     return chapters
 
 
@@ -63,23 +68,23 @@ def _has_only_earlier_removal(changes: Changes, first: date) -> bool:
     )
 
 
-def _as_told(told: Changes) -> _Chapter:
-    """One further row needs no more room than the note that would count it."""
-    listed, further = [*map(_Row, told.listed)], [*map(_Row, told.further)]
-    if told.more == len(further) == 1:
+def _client_chapter(included: Changes) -> _Chapter:
+    """Return the client's view. A single extra row is listed: counting it would save no space."""
+    listed, further = [*map(_Row, included.listed)], [*map(_Row, included.further)]
+    if included.more == len(further) == 1:
         return _Chapter(listed + further, (), 0)
-    return _Chapter(listed, further, told.more)
+    return _Chapter(listed, further, included.more)
 
 
-def _as_offered(told: _Chapter, offered: Changes, *, has_further: bool) -> _Chapter:
-    """Return a chapter in which each row that is left out keeps its place."""
-    told_keys = {one.change.key for one in (*told.listed, *told.folded)}
+def _form_chapter(included: _Chapter, offered: Changes, *, has_further: bool) -> _Chapter:
+    """Return the author's view of a chapter, in which unticked rows keep their positions."""
+    included_keys = {row.change.key for row in (*included.listed, *included.folded)}
     is_short = has_further and offered.more == len(offered.further) <= 1
-    listed = [one for one in told.listed if is_mention(one.change)]
-    folded, with_fields = list[_Row](), set[str]()
-    for place, change in enumerate((*offered.listed, *offered.further)):
-        row = _Row(change, change.key in told_keys, change.key not in with_fields)
+    listed = [row for row in included.listed if is_mention(row.change)]
+    collapsed, with_fields = list[_Row](), set[str]()
+    for index, change in enumerate((*offered.listed, *offered.further)):
+        row = _Row(change, change.key in included_keys, change.key not in with_fields)
         with_fields.add(change.key)
-        is_listed = place < len(offered.listed) or is_short or (row.is_told and not told.more)
-        (listed if is_listed else folded).append(row)
-    return replace(told, listed=listed, folded=folded, further=None if is_short else offered)
+        is_listed = index < len(offered.listed) or is_short or (row.is_told and not included.more)
+        (listed if is_listed else collapsed).append(row)
+    return replace(included, listed=listed, folded=collapsed, further=None if is_short else offered)

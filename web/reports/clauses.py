@@ -1,4 +1,8 @@
-"""The sentences of a report with their grounds, for `reports/clauses.html`."""
+"""Split a report's sentences into clauses with their grounds, for `reports/clauses.html`.
+
+A ground is the key of a fact that a clause depends on, such as `event:12`. If we later withdraw
+that fact, the clause is removed from the shared report.
+"""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -11,37 +15,37 @@ from ppcfetch.tracking.news.words.clause import Clause
 from ppcfetch.tracking.news.words.line import DOUBT_MARK
 from web.rendering.facts import ShownFacts
 
-_LONG = 190
-"""Characters of a first sentence: about two lines."""
+_MAX_SUMMARY_LENGTH = 190
+"""A summary sentence with more characters than this, about two lines, may be shortened."""
 
 
 def frame_of(domain: DomainName, row: Change) -> Clause:
-    """Return an empty clause that lasts as long as a row does."""
-    if whole := row.line.clause:
-        return Clause((), (domain.name, *whole.grounds), whole.is_shared)
+    """Return an empty clause with the grounds on which the row as a whole depends."""
+    if clause := row.line.clause:
+        return Clause((), (domain.name, *clause.grounds), clause.is_shared)
     return Clause((), grounds_of_row(domain, row))
 
 
 def opening_grounds(domain: DomainName, row: Change) -> Sequence[str]:
-    """Return the grounds of the claim that opens a row. Its day and evidence rest on those."""
+    """Return the grounds of a row's opening claim, on which its date and details also depend."""
     frame = frame_of(domain, row)
     return frame.grounds[:2] if frame.is_shared else frame.grounds
 
 
 def quoted_grounds(row: Change, words: str) -> Sequence[str]:
-    """Return the grounds of those phrases of a row that some words repeat."""
+    """Return the grounds of the row's phrases that occur in `words`."""
     return [ground for ground, phrase in row.phrases.items() if says(words, phrase)]
 
 
 def counted_grounds(domain: DomainName, row: Change) -> Sequence[str]:
     """Return the grounds that have no words of their own in a row, but still get a correction."""
     clauses = (frame_of(domain, row), row.line.clause or Clause(), *row.line.folded_clauses)
-    told = {ground for clause in clauses for ground in clause.all_grounds()}
-    return [ground for ground in grounds_of_row(domain, row) if ground not in told]
+    in_clauses = {ground for clause in clauses for ground in clause.all_grounds()}
+    return [ground for ground in grounds_of_row(domain, row) if ground not in in_clauses]
 
 
 def tell_row(domain: DomainName, row: Change, own_words: str) -> Clause:
-    """Return a row's sentence for the first page, or the author's words in its place."""
+    """Return a row's sentence for the report's summary, or the author's `own_words` if given."""
     frame, line = frame_of(domain, row), row.line
     if own_words:
         return Clause(
@@ -50,20 +54,22 @@ def tell_row(domain: DomainName, row: Change, own_words: str) -> Clause:
     if line.clause is None:
         return replace(frame, parts=(row.sentence or f"{line}.",))
     parts = line.clause.parts
-    if row.under and len(row.sentence) > _LONG:  # The rival's chapter has the further clauses.
+    if (
+        row.under and len(row.sentence) > _MAX_SUMMARY_LENGTH
+    ):  # The rival's chapter has the further clauses.
         parts = (replace(line, rest=line.rest.partition(";")[0]).sentence,)
     return replace(frame, parts=(*parts, ".", DOUBT_MARK if line.is_doubted else ""))
 
 
 def tell_figures(sentence: str, shown: ShownFacts) -> Clause:
-    """Return a sentence about a domain, in which its fall and its "none since" can go alone."""
+    """Split a sentence about ad counts, so "down from" and "none since" can each be removed."""
     idle = shown.idle_ground.split()
     before, phrase, after = sentence.rpartition(shown.phrase)
     if not shown.facts.numbers.ads:
         return Clause((sentence,), idle)
     if not phrase:
         return Clause((sentence,))
-    second, caveat = shown.endings
+    remark, caveat = shown.endings
     fall = () if shown.facts.numbers.is_average else shown.fall_ground.split()
-    count = phrase.removesuffix(second + caveat)
-    return Clause((before, count, Clause((second,), fall), Clause((caveat,), idle), after))
+    count = phrase.removesuffix(remark + caveat)
+    return Clause((before, count, Clause((remark,), fall), Clause((caveat,), idle), after))

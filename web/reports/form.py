@@ -1,4 +1,10 @@
-"""The form of a report: what it offers, what is ticked at first, and the brief that it makes."""
+"""Prefill the client report form, and parse it into a `Brief` (the report's parameters).
+
+The author ticks the news rows, saved ads and findings (third parties that used the client's brand)
+to include. `views` passes in three lists of checkbox keys: `ticked` has the ordinary boxes,
+`confirmed` the opt-in boxes for unverified content, and `was_ticked` the boxes that were ticked
+when the form was rendered.
+"""
 
 import re
 from collections.abc import Collection, Mapping, Sequence
@@ -34,15 +40,15 @@ from web.lists.saved_ads import saved_ads
 from web.pages.ad import title_of
 from web.reports.edit_fields import ROW_KEY, edits_in, presets_in
 
-_OFFERED, _TICKED = 100, 12
-"""Findings that have a box, and those that a verdict of *Somebody else* ticks."""
-_UNTICKED = 5_000
-"""What is remembered as unticked for one client."""
+_MAX_FINDINGS, _MAX_PRETICKED = 100, 12
+"""How many findings get a checkbox, and how many a verdict of *Somebody else* ticks by default."""
+_MAX_KEYS = 5_000
+"""At most this many unticked keys are stored per client, and as many confirmed keys per draft."""
 
 
 @dataclass(frozen=True, slots=True)
 class Box:
-    """A saved ad or a finding that can be ticked."""
+    """The checkbox of a saved ad or a finding."""
 
     key: str
     name: str
@@ -54,22 +60,22 @@ class Box:
 
 @dataclass(frozen=True, slots=True)
 class Ticks:
-    """The boxes of a report, and its brief with what is ticked."""
+    """The state of the form's checkboxes, and the brief that results from it."""
 
     brief: Brief
     saved: Sequence[Box]
     findings: Sequence[Box]
     more_findings: int
     other_saved: int
-    """Saved ads of domains that the report does not name."""
+    """How many saved ads belong to domains outside the report."""
     unticked: Collection[str]
-    """What the author has left out on purpose, now or earlier."""
+    """The keys that the author has deliberately left out, now or earlier."""
     note_hashes: str
-    """Of the notes on offer. The form sends them back, to tell whether one has changed since."""
+    """Hashes of the saved ads' notes. The form sends them back, to detect concurrent edits."""
 
 
 def report_choices() -> ReportChoices:
-    """Return the site's remembered choices. Raises: NotFound if it has none."""
+    """Return the store of saved report forms. Raises: NotFound if the site has no reports."""
     choices = services().report_choices
     if choices is None:
         raise NotFound("this site has no reports")
@@ -79,30 +85,34 @@ def report_choices() -> ReportChoices:
 def fill_in(
     list_id: int, roles: Roles, sent: MultiDict[str, str], *, is_posted: bool
 ) -> tuple[MultiDict[str, str], Collection[str]]:
-    """Return the fields of the form, and what was unticked for its client before.
+    """Return the `sent` fields plus defaults, and the keys unticked earlier for the client.
 
-    What an address does not say comes from the client's last report, or else from the list.
+    Fields missing from the URL come from the client's last report, or else from the domain list.
     """
-    user, usual = require_user(), Period.until(archive_today())
+    user, default = require_user(), Period.until(archive_today())
     earlier = _earlier_choices(list_id)
     clients = roles.clients or roles.rivals
-    likely = [*(one.client for one in earlier if one.client in clients), *clients]
-    client = sent.get("client", likely[0].name if likely else "").strip().lower()
-    last = next((one for one in earlier if client in {one.client.name, one.client.unicode}), None)
-    form = MultiDict({"client": client, "from": str(usual.first), "to": str(usual.last)})
+    candidates = [*(entry.client for entry in earlier if entry.client in clients), *clients]
+    client = sent.get("client", candidates[0].name if candidates else "").strip().lower()
+    previous = next(
+        (entry for entry in earlier if client in {entry.client.name, entry.client.unicode}), None
+    )
+    form = MultiDict({"client": client, "from": str(default.first), "to": str(default.last)})
     if not is_posted:
-        form["title"] = last.title if last else ""
-        form["client_name"] = (last and last.client_name) or _suggested_name(client, clients)
-        form["sender"] = last.sender if last else report_choices().latest_sender(user.id)
+        form["title"] = previous.title if previous else ""
+        form["client_name"] = (previous and previous.client_name) or _suggested_name(
+            client, clients
+        )
+        form["sender"] = previous.sender if previous else report_choices().latest_sender(user.id)
         if "rival" not in sent and "rivals" not in sent:
-            rivals = last.rivals if last else roles.rivals[: COMPARED - 1]
-            form.setlist("rival", [one.name for one in rivals])
+            rivals = previous.rivals if previous else roles.rivals[: COMPARED - 1]
+            form.setlist("rival", [rival.name for rival in rivals])
     for name, values in sent.lists():
         form.setlist(name, values)
     form["client"] = client
     if "period" in sent:
         form["from"], _slash, form["to"] = sent["period"].partition("/")
-    return form, last.unticked if last else ()
+    return form, previous.unticked if previous else ()
 
 
 def brief_of(list_id: int, form: MultiDict[str, str]) -> Brief:
@@ -131,66 +141,73 @@ def rivals_in(form: MultiDict[str, str]) -> Sequence[str]:
 def read_ticks(
     brief: Brief, form: MultiDict[str, str], unticked: Collection[str], *, suggests: bool
 ) -> Ticks:
-    """Return what is ticked. If it `suggests`, also what is recent and was never unticked."""
-    read, named = services().catalogue.read, {brief.client, *(brief.rivals or ())}
-    every = saved_ads().of_list(brief.list_id, brief.user_id)
-    saved = {str(one.id): one for one in every if one.domain in named}
-    found = read(read_brand_uses, brief)
-    if found:  # A rival that only names the client has its box at the top of the form.
+    """Combine the form's checkboxes with the keys `unticked` earlier. Raises: NotAllowedNow.
+
+    `suggests` also ticks recently saved ads and confirmed findings, unless they were unticked.
+    """
+    read, domains = services().catalogue.read, {brief.client, *(brief.rivals or ())}
+    all_saved = saved_ads().of_list(brief.list_id, brief.user_id)
+    saved = {str(ad.id): ad for ad in all_saved if ad.domain in domains}
+    all_uses = read(read_brand_uses, brief)
+    if all_uses:  # A rival that only names the client has its box at the top of the form.
         mentions = read(read_mentions_of_client, brief)
-        rivals = {key for one in mentions for key in (one.advertiser_id, one.rival.name)}
-        found = [one for one in found if one.to_client or one.target not in rivals]
-    uses = {one.target: one for one in found[:_OFFERED]}
-    keys = {target: _key_of_use(brief.client, target) for target in uses}
-    judged = {use.target for use in found[:_TICKED] if use.is_other}
-    _confirm_new_ticks(form, {target: keys[target] for target in uses.keys() - judged})
+        rivals = {
+            key for mention in mentions for key in (mention.advertiser_id, mention.rival.name)
+        }
+        all_uses = [use for use in all_uses if use.to_client or use.target not in rivals]
+    uses = {use.target: use for use in all_uses[:_MAX_FINDINGS]}
+    keys = {target: _finding_key(brief.client, target) for target in uses}
+    preticked = {use.target for use in all_uses[:_MAX_PRETICKED] if use.is_other}
+    _confirm_new_ticks(form, {target: keys[target] for target in uses.keys() - preticked})
     confirmed = set(filter(ROW_KEY.fullmatch, form.getlist("confirmed")))
-    if len(confirmed) > _UNTICKED:
-        raise NotAllowedNow(_("At most {} rows can be ticked.").format(number(_UNTICKED)))
+    if len(confirmed) > _MAX_KEYS:
+        raise NotAllowedNow(_("At most {} rows can be ticked.").format(number(_MAX_KEYS)))
     ticked = confirmed.union(form.getlist("ticked"))
-    offered = set(form.getlist("was_ticked"))
-    accused = {target for target, key in keys.items() if key in confirmed}
-    # The form of an earlier release sends ticks that it only suggested. Those are no unticks.
-    suggested = (ticked & uses.keys()) - judged - accused
-    ticked = (ticked - suggested) | accused
-    offered = (offered - suggested) | {target for target, key in keys.items() if key in offered}
-    for box in (one for one in form if one.endswith("/further")):
-        # A box for further rows switches each of them, so that none can move up into a link later.
-        if box in offered - ticked:
+    was_ticked = set(form.getlist("was_ticked"))
+    opted_in = {target for target, key in keys.items() if key in confirmed}
+    # Forms from an earlier release preticked more findings. Ignore those, but record no untick.
+    suggested = (ticked & uses.keys()) - preticked - opted_in
+    ticked = (ticked - suggested) | opted_in
+    was_ticked = (was_ticked - suggested) | {
+        target for target, key in keys.items() if key in was_ticked
+    }
+    for box in (field for field in form if field.endswith("/further")):
+        # A group's checkbox toggles each collapsed row, so none can surface in a link later.
+        if box in was_ticked - ticked:
             ticked -= set(form.getlist(box))
-        elif box in ticked - offered:
+        elif box in ticked - was_ticked:
             ticked |= set(form.getlist(box))
-    rows = set(filter(ROW_KEY.fullmatch, offered)).difference(keys.values())
-    left_out = {*unticked, *offered & {*saved, *uses, *rows}} - ticked
-    if len(left_out) > _UNTICKED:
-        raise NotAllowedNow(_("At most {} rows can be unticked.").format(number(_UNTICKED)))
-    ads = read(read_ads_by_key, [one.key for one in saved.values()])
+    rows = set(filter(ROW_KEY.fullmatch, was_ticked)).difference(keys.values())
+    left_out = {*unticked, *was_ticked & {*saved, *uses, *rows}} - ticked
+    if len(left_out) > _MAX_KEYS:
+        raise NotAllowedNow(_("At most {} rows can be unticked.").format(number(_MAX_KEYS)))
+    ads = read(read_ads_by_key, [ad.key for ad in saved.values()])
     if suggests:
         recent = {
-            key for key, one in saved.items() if _belongs(one, ads.get(one.key), brief.period)
+            key for key, ad in saved.items() if _fits_period(ad, ads.get(ad.key), brief.period)
         }
-        ticked |= (recent | judged) - left_out
+        ticked |= (recent | preticked) - left_out
     return Ticks(
         brief=replace(
             brief,
-            saved=[one for key, one in saved.items() if key in ticked],
+            saved=[ad for key, ad in saved.items() if key in ticked],
             findings=ticked & set(uses),
             unticked=set(filter(ROW_KEY.fullmatch, left_out)),
             ticked=confirmed,
         ),
         saved=[
-            Box(key, title_of(ads[one.key]), one.domain.unicode, key in ticked)
-            for key, one in saved.items()
-            if one.key in ads
+            Box(key, title_of(ads[ad.key]), ad.domain.unicode, key in ticked)
+            for key, ad in saved.items()
+            if ad.key in ads
         ],
         findings=[
-            _box_of_use(use, target, "ticked", ticked)
-            if target in judged and target not in accused
-            else _box_of_use(use, keys[target], "confirmed", ticked)
+            _finding_box(use, target, "ticked", ticked)
+            if target in preticked and target not in opted_in
+            else _finding_box(use, keys[target], "confirmed", ticked)
             for target, use in uses.items()
         ],
-        more_findings=len(found) - len(uses),
-        other_saved=len(every) - len(saved),
+        more_findings=len(all_uses) - len(uses),
+        other_saved=len(all_saved) - len(saved),
         unticked=left_out,
         note_hashes=" ".join(map(_note_hash, saved.values())),
     )
@@ -198,51 +215,52 @@ def read_ticks(
 
 def require_same_notes(brief: Brief, form: MultiDict[str, str]) -> None:
     """Make sure that no ticked note has changed since the form was shown. Raises: NotAllowedNow."""
-    shown = form.get("note_hashes", "").split()
-    if shown and any(_note_hash(one) not in shown for one in brief.saved):
+    shown_hashes = form.get("note_hashes", "").split()
+    if shown_hashes and any(_note_hash(ad) not in shown_hashes for ad in brief.saved):
         raise NotAllowedNow(_("A note has changed meanwhile. Read it, then create the link again."))
 
 
 def _parse_edits(list_id: int, form: MultiDict[str, str]) -> Edits:
-    edits, before = parse_edits(edits_in(form)), presets_in(form).pins
-    if edits.pins - before:
-        since = report_choices().presets(list_id, require_user().id).pins - before
+    """Validate the author's edits, counting pins that colleagues have added in the meantime."""
+    edits, old_pins = parse_edits(edits_in(form)), presets_in(form).pins
+    if edits.pins - old_pins:
+        concurrent_pins = report_choices().presets(list_id, require_user().id).pins - old_pins
         refusal = _("With a colleague’s new pins, that is more than {} of {}. Reload the page.")
-        require_few_pins(edits.pins | since, refusal)
+        require_few_pins(edits.pins | concurrent_pins, refusal)
     return report_choices().without_hidden_names(list_id, edits)
 
 
 def _earlier_choices(list_id: int) -> Sequence[Choices]:
-    """Return the person's choices for a list as they were before this request."""
-    read: dict[int, Sequence[Choices]] = g.setdefault("report_choices", {})
-    if list_id not in read:
-        read[list_id] = report_choices().of_list(list_id, require_user().id)
-    return read[list_id]
+    """Return the user's choices for a list as they were before this request."""
+    cache: dict[int, Sequence[Choices]] = g.setdefault("report_choices", {})
+    if list_id not in cache:
+        cache[list_id] = report_choices().of_list(list_id, require_user().id)
+    return cache[list_id]
 
 
 def _suggested_name(client: str, clients: Sequence[DomainName]) -> str:
-    known = next((one for one in clients if client in {one.name, one.unicode}), None)
-    return report_choices().suggest_name(known) if known else ""
+    match = next((domain for domain in clients if client in {domain.name, domain.unicode}), None)
+    return report_choices().suggest_name(match) if match else ""
 
 
-def _key_of_use(client: DomainName, target: str) -> str:
-    """Return the key of a tick that accuses somebody. A draft keeps it like the key of any row."""
+def _finding_key(client: DomainName, target: str) -> str:
+    """Return the opt-in key of a finding, shaped like a row key so that drafts can store it."""
     return f"{client.name}/use{sha256(target.encode()).hexdigest()[:16]}"
 
 
 def _confirm_new_ticks(form: MultiDict[str, str], keys: Mapping[str, str]) -> None:
-    """Give the form the key of each target that a program or an address has newly `ticked`."""
+    """Add to `confirmed` the findings that a script or a URL has newly sent as `ticked`."""
     new = set(form.getlist("ticked")).difference(form.getlist("was_ticked"))
     for target in new & keys.keys():
         form.add("confirmed", keys[target])
 
 
-def _box_of_use(use: BrandUse, key: str, field: str, ticked: Collection[str]) -> Box:
+def _finding_box(use: BrandUse, key: str, field: str, ticked: Collection[str]) -> Box:
     detail = plural(use.ads, "{} ad", "{} ads") if use.ads else _("only its name")
     return Box(key, use.name, detail, use.target in ticked, field)
 
 
-def _belongs(saved: SavedAd, stored: StoredAd | None, period: Period) -> bool:
+def _fits_period(saved: SavedAd, stored: StoredAd | None, period: Period) -> bool:
     """Return whether an ad was saved since a period began, and had been shown by its end."""
     first = stored.ad.first_shown if stored else None
     return saved.saved_at >= period.start and (first is None or archive_day(first) <= period.last)

@@ -1,4 +1,4 @@
-"""The offers that an author can pin or unpin although the report's table does not show them."""
+"""The report form's offer search, for pinning or unpinning offers that the table does not show."""
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
@@ -25,7 +25,7 @@ class _OfferSearch:
 
 
 def parse_search(form: MultiDict[str, str]) -> str:
-    """Return the words that an offer is to have. Raises: NotAllowedNow."""
+    """Return the form's search text. Raises: NotAllowedNow if it is too long."""
     refusal = _("The words to find have {} characters, but at most {} fit.")
     return parse_line(form.get("find", ""), MAX_NAME, refusal)
 
@@ -33,11 +33,11 @@ def parse_search(form: MultiDict[str, str]) -> str:
 def search_offers(
     report: CompetitorReport, shop: str, words: str, pins: Collection[str]
 ) -> _OfferSearch:
-    """Return the offers of one of a report's domains that have some words, and the idle pins."""
+    """Search the offers of the domain `shop`, and list the pins that are not in the table."""
     read = services().catalogue.read
-    domain = next((one for one in report.compared if one.name == shop), None)
-    found, more = read(find_offers, report.brief, domain, words) if domain else ((), 0)
-    shown = {one.pin for own in report.shops for one in own.offers}
-    idle = sorted(key for key in pins if key not in shown and domain_in(key) in report.names)
-    quotes = read(quote_pins, idle) if idle else {}
-    return _OfferSearch(domain, found, more, {key: quotes.get(key, "") for key in idle})
+    domain = next((domain for domain in report.compared if domain.name == shop), None)
+    matches, more = read(find_offers, report.brief, domain, words) if domain else ((), 0)
+    shown_pins = {offer.pin for entry in report.shops for offer in entry.offers}
+    unused = sorted(key for key in pins if key not in shown_pins and domain_in(key) in report.names)
+    quotes = read(quote_pins, unused) if unused else {}
+    return _OfferSearch(domain, matches, more, {key: quotes.get(key, "") for key in unused})

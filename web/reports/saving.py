@@ -1,7 +1,10 @@
-"""What a report's form starts from, and what a submission of it saves.
+"""Restore the client report form from its saved state, and save the changes of each submission.
 
-Beside each saved field the form has a hidden `was_` field with the value that it was shown with,
-and `draft_of` names the period whose draft it shows.
+Each saved field has a hidden `was_` copy with the value that it was rendered with: its baseline.
+Only differences from the baseline are saved, so a stale tab undoes nothing. Some fields apply to
+all of a client's reports; the others form the draft of one period, which the hidden field
+`draft_of` names. `views` passes in `Ticks`: the checkbox state and the report's parameters
+(`brief`).
 """
 
 from collections.abc import Collection, Mapping, Sequence
@@ -40,28 +43,36 @@ from web.reports.form import Ticks, report_choices, rivals_in
 Form = MultiDict[str, str]
 """The fields of a submitted form, or of one that is being filled in."""
 
-_WAS, _DRAFT_OF = "was_", "draft_of"
-_LINES = ("title", "sender", "client_name")
+_WAS_PREFIX, _DRAFT_OF = "was_", "draft_of"
+_ONE_LINE_FIELDS = ("title", "sender", "client_name")
 
 
 def open_form(list_id: int, links: Sequence[Link], form: Form) -> SavedForm | None:
     """Fill a new form with what is saved for its client and period, if those are valid.
 
-    What the address says counts as typed, and is saved with the next edit.
+    Values in the URL count as user input, and are saved with the next edit.
     """
     form[_DRAFT_OF] = ""
     try:
         client = DomainName.parse(form["client"])
         period = Period.parse(form["from"], form["to"], archive_today())
     except (InvalidDomain, NotAllowedNow):
-        _note_as_shown(form, {key: one for key, one in _fields_in(form).items() if _lasts(key)})
+        _set_baseline(
+            form,
+            {key: value for key, value in _parse_fields(form).items() if _outlasts_period(key)},
+        )
         return None
-    saved = report_choices().read_form(_key(list_id, client, period, links))
-    given = {"rival" if field == "rivals" else field for field in request.args}
-    was = _with_defaults(saved, form)
-    _show(form, was, but=given)
-    _note_as_shown(
-        form, {key: one for key, one in was.items() if key not in given or not is_text(key)}
+    saved = report_choices().read_form(_form_key(list_id, client, period, links))
+    url_fields = {"rival" if field == "rivals" else field for field in request.args}
+    baseline = _with_defaults(saved, form)
+    _set_fields(form, baseline, skip=url_fields)
+    _set_baseline(
+        form,
+        {
+            key: value
+            for key, value in baseline.items()
+            if key not in url_fields or not is_text(key)
+        },
     )
     form[_DRAFT_OF] = f"{period.first}/{period.last}"
     return saved
@@ -75,25 +86,32 @@ def save_changes(
     *,
     always: bool = False,
 ) -> None:
-    """Save what a valid form has changed. Raises: NotAllowedNow.
+    """Save the changes in a valid form. Raises: NotAllowedNow.
 
-    `unticked` is what was unticked before. With `always`, the client becomes the latest one and
-    gets its choices even if the form has changed nothing.
+    `unticked` has the keys that were unticked before. `always` saves even an unchanged form, which
+    makes its client the most recently used one.
     """
-    brief, shown = ticks.brief, _shown_period(form)
-    was, now, period = _fields_in(form, _WAS), _fields_in(form), brief.period
-    if shown and ("period" in form or "typed_before_dates" in form):
-        period = shown
-    elif shown != period:  # What was typed along with new dates is meant for those.
-        same = {key for key, one in was.items() if now.get(key) == one and not _lasts(key)}
-        now = {key: one for key, one in now.items() if key not in same}
-        was = {key: one for key, one in was.items() if _lasts(key)}
-    key = _key(brief.list_id, brief.client, period, links)
-    if _DRAFT_OF not in form:  # A program has sent it, and means all that it says.
+    brief, shown_period = ticks.brief, _shown_period(form)
+    baseline, current, period = _parse_fields(form, _WAS_PREFIX), _parse_fields(form), brief.period
+    if shown_period and ("period" in form or "typed_before_dates" in form):
+        period = shown_period
+    elif shown_period != period:  # Text typed along with new dates belongs to the new period.
+        unchanged = {
+            key
+            for key, value in baseline.items()
+            if current.get(key) == value and not _outlasts_period(key)
+        }
+        current = {key: value for key, value in current.items() if key not in unchanged}
+        baseline = {key: value for key, value in baseline.items() if _outlasts_period(key)}
+    key = _form_key(brief.list_id, brief.client, period, links)
+    if _DRAFT_OF not in form:  # A script sent the form, so its values overwrite the saved ones.
         saved = report_choices().read_form(key).fields
-        was = {**was, **{field: saved[field] for field in {*CLIENT_FIELDS, *now} & saved.keys()}}
-    edit = replace(_changed_ticks(ticks, form, unticked), was=was, now=now)
-    edit = replace(edit, discard=form.get("discard", ""), submission=_submission())
+        baseline = {
+            **baseline,
+            **{field: saved[field] for field in {*CLIENT_FIELDS, *current} & saved.keys()},
+        }
+    edit = replace(_changed_ticks(ticks, form, unticked), was=baseline, now=current)
+    edit = replace(edit, discard=form.get("discard", ""), submission=_submission_id())
     if always or not edit.is_empty:
         report_choices().save_form(key, edit)
     if "copy_draft" in form:
@@ -101,58 +119,68 @@ def save_changes(
 
 
 def save_ticks(ticks: Ticks, form: Form, unticked: Collection[str]) -> None:
-    """Save the boxes of a refused form, which is shown again as if they had always been so."""
+    """Save only the checkboxes of a rejected form, since redisplaying it resets their baseline."""
     edit, brief = _changed_ticks(ticks, form, unticked), ticks.brief
     if not edit.is_empty:
-        was = {key: one for key, one in _fields_in(form, _WAS).items() if key in CLIENT_FIELDS}
-        key = _key(brief.list_id, brief.client, _shown_period(form) or brief.period, ())
-        report_choices().save_form(key, replace(edit, was=was, now=was))
+        baseline = {
+            key: value
+            for key, value in _parse_fields(form, _WAS_PREFIX).items()
+            if key in CLIENT_FIELDS
+        }
+        key = _form_key(brief.list_id, brief.client, _shown_period(form) or brief.period, ())
+        report_choices().save_form(key, replace(edit, was=baseline, now=baseline))
 
 
 def read_saved_form(ticks: Ticks, links: Sequence[Link]) -> SavedForm:
     """Return what is saved for the client and the period of a report."""
     brief = ticks.brief
-    return report_choices().read_form(_key(brief.list_id, brief.client, brief.period, links))
+    return report_choices().read_form(_form_key(brief.list_id, brief.client, brief.period, links))
 
 
 def catch_up(ticks: Ticks, form: Form, links: Sequence[Link]) -> tuple[SavedForm, bool]:
-    """Bring a form that was just saved up to date. Return also whether its report has changed.
+    """Reload a just-saved form in place. Return the saved state, and whether the form changed.
 
-    Another tab may have saved something, or the form may ask for another period.
+    Another tab may have saved something, or the form may have switched to another period.
     """
-    brief, now, saved = ticks.brief, _fields_in(form), read_saved_form(ticks, links)
-    fields = _with_defaults(saved, form) if _DRAFT_OF in form else now
-    _show(form, fields)
-    _note_as_shown(form, fields)
+    brief, current, saved = ticks.brief, _parse_fields(form), read_saved_form(ticks, links)
+    fields = _with_defaults(saved, form) if _DRAFT_OF in form else current
+    _set_fields(form, fields)
+    _set_baseline(form, fields)
     form[_DRAFT_OF] = f"{brief.period.first}/{brief.period.last}"
     ticked = [key for key in form.getlist("ticked") if key not in saved.unticked]
     form.setlist("ticked", ticked)
     form.setlist("was_ticked", ticked)
-    return saved, fields != now or saved.unticked != set(ticks.unticked)
+    return saved, fields != current or saved.unticked != set(ticks.unticked)
 
 
 def leads_to_saved_form(sent: Form) -> bool:
-    """Return whether a button was pressed whose result has an address, which can be reloaded."""
-    return _DRAFT_OF in sent and any(one in sent for one in ("period", "discard", "copy_draft"))
+    """Return whether the pressed button should redirect to the saved form's reloadable URL."""
+    return _DRAFT_OF in sent and any(name in sent for name in ("period", "discard", "copy_draft"))
 
 
 def about_saving(form: Form, saved: SavedForm | None) -> Mapping[str, object]:
-    """Return the values of `reports/drafts.html`."""
-    shown, drafts = _shown_period(form), saved.drafts if saved else ()
-    texts = _texts_of(Draft.of_fields(shown, saved.fields)) if saved and shown else {}
-    is_full = len(drafts) >= MAX_DRAFTS and all(one.draft.period != shown for one in drafts)
+    """Return the template context of `reports/drafts.html`."""
+    period, drafts = _shown_period(form), saved.drafts if saved else ()
+    texts = _period_texts(Draft.of_fields(period, saved.fields)) if saved and period else {}
+    is_full = len(drafts) >= MAX_DRAFTS and all(entry.draft.period != period for entry in drafts)
     return {
         "as_shown": [
-            one
-            for one in form.items(multi=True)
-            if one[0] == _DRAFT_OF or (one[0].startswith(_WAS) and one[0] != "was_ticked")
+            pair
+            for pair in form.items(multi=True)
+            if pair[0] == _DRAFT_OF or (pair[0].startswith(_WAS_PREFIX) and pair[0] != "was_ticked")
         ],
-        "revision": sha256(repr(sorted(_fields_in(form, _WAS).items())).encode()).hexdigest()[:12],
-        "replaced_texts": [(label_of(one.field), one) for one in (saved.replaced if saved else ())],
+        "revision": sha256(
+            repr(sorted(_parse_fields(form, _WAS_PREFIX).items())).encode()
+        ).hexdigest()[:12],
+        "replaced_texts": [
+            (label_of(entry.field), entry) for entry in (saved.replaced if saved else ())
+        ],
         "other_drafts": [
-            (one.draft.period, next(iter(words.values())))
-            for one in drafts
-            if (words := _texts_of(one.draft)) and words != texts and one.draft.period != shown
+            (entry.draft.period, next(iter(words.values())))
+            for entry in drafts
+            if (words := _period_texts(entry.draft))
+            and words != texts
+            and entry.draft.period != period
         ],
         "has_draft": bool(texts),
         "draft_to_go": first_to_go(drafts) if is_full else None,
@@ -160,9 +188,12 @@ def about_saving(form: Form, saved: SavedForm | None) -> Mapping[str, object]:
     }
 
 
-def _key(list_id: int, client: DomainName, period: Period, links: Sequence[Link]) -> FormKey:
-    briefs = (one.brief for one in links)
-    linked = next((one for one in briefs if (one.client, one.period) == (client, period)), None)
+def _form_key(list_id: int, client: DomainName, period: Period, links: Sequence[Link]) -> FormKey:
+    """Return the saved form's key, with the latest matching shared link as its fallback draft."""
+    briefs = (link.brief for link in links)
+    linked = next(
+        (brief for brief in briefs if (brief.client, brief.period) == (client, period)), None
+    )
     return FormKey(require_user().id, list_id, client, period, Draft.of(linked) if linked else None)
 
 
@@ -174,76 +205,80 @@ def _shown_period(form: Form) -> Period | None:
         return None
 
 
-def _lasts(field: str) -> bool:
+def _outlasts_period(field: str) -> bool:
     return field in CLIENT_FIELDS or is_preset(field)
 
 
-def _texts_of(draft: Draft) -> Fields:
-    return {key: one for key, one in draft.fields.items() if is_text(key) and not _lasts(key)}
+def _period_texts(draft: Draft) -> Fields:
+    return {
+        key: value
+        for key, value in draft.fields.items()
+        if is_text(key) and not _outlasts_period(key)
+    }
 
 
-def _fields_in(whole: Form, prefix: str = "") -> dict[str, str]:
-    """Return the fields that are saved: as they are now, or with `_WAS` as they were shown."""
+def _parse_fields(full_form: Form, prefix: str = "") -> dict[str, str]:
+    """Return the normalised fields to save or, with `_WAS_PREFIX`, their baseline."""
     form = MultiDict(
-        (key.removeprefix(prefix), one)
-        for key, one in whole.items(multi=True)
+        (key.removeprefix(prefix), value)
+        for key, value in full_form.items(multi=True)
         if key.startswith(prefix)
     )
     rivals = set()
-    for typed in set(rivals_in(form)) - {whole["client"]}:
+    for typed in set(rivals_in(form)) - {full_form["client"]}:
         with suppress(InvalidDomain):
             rivals.add(DomainName.parse(typed).name)
-    lines = edit_fields(edits_in(form)) | {field: form.get(field, "") for field in _LINES}
+    lines = edit_fields(edits_in(form)) | {field: form.get(field, "") for field in _ONE_LINE_FIELDS}
     return without_empty(
-        {field: clean_line(one) for field, one in lines.items()}
+        {field: clean_line(value) for field, value in lines.items()}
         | {"comment": clean_lines(form.get("comment", "")), "rival": joined(rivals)}
         | {"confirmed": joined(filter(ROW_KEY.fullmatch, form.getlist("confirmed")))}
     )
 
 
 def _with_defaults(saved: SavedForm, form: Form) -> Fields:
-    """Until something is saved for a client, the form's own suggestions stand in."""
-    own = {key: one for key, one in _fields_in(form).items() if key in CLIENT_FIELDS}
-    return saved.fields if saved.has_choices else {**own, **saved.fields}
+    """Return the saved fields, plus the form's defaults if the client has no saved choices."""
+    defaults = {key: value for key, value in _parse_fields(form).items() if key in CLIENT_FIELDS}
+    return saved.fields if saved.has_choices else {**defaults, **saved.fields}
 
 
-def _show(form: Form, fields: Fields, but: Collection[str] = ()) -> None:
-    """Text that differs only in its white space stays as it was typed."""
-    now = _fields_in(form)
-    for field in {*now, *fields}.difference(but):
-        if now.get(field) != fields.get(field):
-            form.setlist(field, _values(field, fields.get(field, "")))
+def _set_fields(form: Form, fields: Fields, skip: Collection[str] = ()) -> None:
+    """Write `fields` into the form. Text that differs only in white space stays as typed."""
+    current = _parse_fields(form)
+    for field in {*current, *fields}.difference(skip):
+        if current.get(field) != fields.get(field):
+            form.setlist(field, _form_values(field, fields.get(field, "")))
             if field == "rival":
                 form.poplist("rivals")
 
 
-def _note_as_shown(form: Form, fields: Fields) -> None:
-    for field in [one for one in form if one.startswith(_WAS) and one != "was_ticked"]:
+def _set_baseline(form: Form, fields: Fields) -> None:
+    for field in [name for name in form if name.startswith(_WAS_PREFIX) and name != "was_ticked"]:
         del form[field]
     for field, value in fields.items():
-        form.setlist(_WAS + field, _values(field, value))
+        form.setlist(_WAS_PREFIX + field, _form_values(field, value))
 
 
-def _values(field: str, value: str) -> list[str]:
+def _form_values(field: str, value: str) -> list[str]:
     return value.split() if field in SET_FIELDS else [value]
 
 
 def _changed_ticks(ticks: Ticks, form: Form, before: Collection[str]) -> FormEdit:
-    """A box that was ticked all along does not undo what another tab has unticked."""
+    """Return the checkbox changes. A box left ticked does not undo another tab's untick."""
     untick = set(ticks.unticked).difference(before)
     return FormEdit(
         {}, {}, untick, set(before).difference(ticks.unticked, form.getlist("was_ticked"))
     )
 
 
-def _submission() -> str:
-    """The form's token is new on each page, so only a repeated request has the same fields."""
+def _submission_id() -> str:
+    """Hash the request to detect repeats. Each page has a new token, so only repeats are equal."""
     is_page = _DRAFT_OF in request.form
     return sha256(repr([*request.form.lists()]).encode()).hexdigest()[:16] if is_page else ""
 
 
-def _copy_draft(key: FormKey, days: str) -> None:
-    """Texts that the period has already are kept as replaced ones. Raises: NotAllowedNow."""
-    for one in report_choices().read_form(key).drafts:
-        if days == f"{one.draft.period.first}/{one.draft.period.last}":
-            report_choices().save_form(key, FormEdit({}, _texts_of(one.draft)))
+def _copy_draft(key: FormKey, date_range: str) -> None:
+    """Copy another period's texts; overwritten texts stay recoverable. Raises: NotAllowedNow."""
+    for saved in report_choices().read_form(key).drafts:
+        if date_range == f"{saved.draft.period.first}/{saved.draft.period.last}":
+            report_choices().save_form(key, FormEdit({}, _period_texts(saved.draft)))

@@ -1,7 +1,7 @@
-"""Tell whether a report has changed between its preview and the press of "Create secret link".
+"""Detect whether a report has changed between its preview and the press of "Create secret link".
 
-The preview sends back two pairs of hashes: of a question, and of the report's answer. Without
-scripts an author may change the form and press at once, so only answers to one question compare.
+The preview submits two `inputs:content` pairs of hashes. Without JavaScript an author can change
+the form and submit it unpreviewed, so content is compared only where the inputs are equal.
 """
 
 from hashlib import sha256
@@ -10,56 +10,65 @@ from ppcfetch.reporting.reports.competitor_report import CompetitorReport
 
 
 def fingerprint(report: CompetitorReport) -> str:
-    """Return what a preview sends back."""
-    return " ".join(f"{question}:{answer}" for question, answer in _answers(report).items())
+    """Return the hash pairs that a preview embeds in its form."""
+    return " ".join(f"{inputs}:{content}" for inputs, content in _content_hashes(report).items())
 
 
 def has_changed(report: CompetitorReport, seen: str) -> bool:
     """Return whether a report differs from the preview with this fingerprint."""
-    answers = _answers(report)
-    pairs = (one.partition(":") for one in seen.split())
-    return any(answers.get(question, answer) != answer for question, _colon, answer in pairs)
+    hashes = _content_hashes(report)
+    pairs = (pair.partition(":") for pair in seen.split())
+    return any(hashes.get(inputs, content) != content for inputs, _colon, content in pairs)
 
 
-def _answers(report: CompetitorReport) -> dict[str, str]:
+def _content_hashes(report: CompetitorReport) -> dict[str, str]:
+    """Map input hashes to content hashes, once without and once with the author's choices."""
     brief, edits = report.brief, report.brief.edits
     scope = brief.client, brief.period, brief.rivals
     choices = [
         *map(sorted, (brief.unticked, brief.ticked or (), brief.findings, edits.pins)),
         sorted(edits.names.items()),
         sorted(edits.wordings),
-        sorted(one.id for one in brief.saved),
+        sorted(ad.id for ad in brief.saved),
         edits.lead,
     ]
-    return {_hash(scope): _hash(_evidence(report)), _hash((scope, choices)): _hash(_words(report))}
+    return {
+        _hash(scope): _hash(_underlying_data(report)),
+        _hash((scope, choices)): _hash(_selected_content(report)),
+    }
 
 
-def _evidence(report: CompetitorReport) -> object:
+def _underlying_data(report: CompetitorReport) -> object:
     """Return the figures and events, which none of the author's choices changes."""
     figures = [
         (
             domain,
-            one.numbers,
-            sorted(one.activity.started(one.period.first, one.period.last).items()),
+            facts.numbers,
+            sorted(facts.activity.started(facts.period.first, facts.period.last).items()),
         )
-        for domain, one in report.facts.items()
+        for domain, facts in report.facts.items()
     ]
-    tops = (top for own in report.choices for top in (*own.listed, *own.further))
+    parents = (parent for rival in report.choices for parent in (*rival.listed, *rival.further))
     return [*figures, *report.early_counts.items()], sorted(
-        {one for top in tops for row in (top, *top.under) for one in row.event_ids}
+        {
+            event_id
+            for parent in parents
+            for row in (parent, *parent.under)
+            for event_id in row.event_ids
+        }
     )
 
 
-def _words(report: CompetitorReport) -> object:
-    """Return the rows, marks, ads, offers and uses of the brand that the choices let in."""
-    rows = (row for own in report.changes for row in (*own.listed, *own.further))
+def _selected_content(report: CompetitorReport) -> object:
+    """Return the rows, chart markers, ads, offers and brand uses that the author has included."""
+    rows = (row for rival in report.changes for row in (*rival.listed, *rival.further))
     ads = [ad for facts in report.facts.values() for ad in (*facts.ads, *facts.unread_ads)]
-    ads += [one.ad for one in report.examples]
+    ads += [example.ad for example in report.examples]
     return (
         [(str(row.line), row.line.evidence, row.sentence) for row in rows],
-        [act.id for one in report.facts.values() for act in one.acts],
-        [(one.ad.creative_id, one.content.words, one.content.picture) for one in ads],
-        [(one.offer.headline, one.since) for shop in report.shops for one in shop.offers],
+        [act.id for facts in report.facts.values() for act in facts.acts],
+        [(stored.ad.creative_id, stored.content.words, stored.content.picture) for stored in ads],
+        [(entry.offer.headline, entry.since) for shop in report.shops for entry in shop.offers],
         report.brand_uses,
     )
 

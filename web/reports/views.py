@@ -1,4 +1,9 @@
-"""Client reports: the page on which one is made."""
+"""The views with which a user composes, previews and shares a report for a client.
+
+The report compares one domain of a list, the client, with its rivals. The author ticks what to
+include; `Ticks` holds that checkbox state and the resulting report parameters (`brief`). `form`
+parses the fields, `saving` keeps drafts, and `secret_links` stores and serves shared reports.
+"""
 
 from collections.abc import Collection
 from contextlib import suppress
@@ -55,29 +60,29 @@ from web.reports.secret_links import (
     values_of,
 )
 
-_SCOPE = {"client", "from", "to", "rival", "rivals", "ticked", "was_ticked", "confirmed"}
-"""The fields that say which rows and offers a form has."""
+_SCOPE_FIELDS = {"client", "from", "to", "rival", "rivals", "ticked", "was_ticked", "confirmed"}
+"""These fields decide which rows and offers the form shows."""
 
 
 @blueprint.get("/lists/<int:list_id>/report")
 def compose(list_id: int) -> Answer | tuple[str, int]:
-    """Show the form, the person's links, and the report with the client's last choices."""
-    return _page(list_id, request.args)
+    """Show the form with the last saved choices, a preview, and the user's shared links."""
+    return _handle_form(list_id, request.args)
 
 
 @blueprint.post("/lists/<int:list_id>/report")
 def preview(list_id: int) -> Answer | tuple[str, int]:
-    """Show the same for a form, whose rivals and comment may not fit into an address.
+    """Save and preview the form. This is a POST because its fields may not fit into a URL.
 
     With `print`, show the report alone, which is how a browser without scripts saves a PDF.
     """
-    return _page(list_id, request.form)
+    return _handle_form(list_id, request.form)
 
 
 @blueprint.post("/lists/<int:list_id>/report/links")
 def share(list_id: int) -> Answer | tuple[str, int]:
-    """Create a secret link with just what is ticked. A refusal keeps what was typed."""
-    _enter(list_id)
+    """Create a secret link with only the ticked content. On error, redisplay the user's input."""
+    _require_list(list_id)
     roles = services().catalogue.read(read_roles, list_id)
     form, unticked = fill_in(list_id, roles, request.form, is_posted=True)
     try:
@@ -86,40 +91,40 @@ def share(list_id: int) -> Answer | tuple[str, int]:
         links = report_links().of_list(list_id, require_user().id)
         save_changes(ticks, form, unticked, links, always=True)
         create_link(ticks.brief)
-    except (InvalidDomain, NotAllowedNow) as refusal:
-        return _page(list_id, request.form, str(refusal))
+    except (InvalidDomain, NotAllowedNow) as error:
+        return _handle_form(list_id, request.form, str(error))
     g.back += f"&from={ticks.brief.period.first}&to={ticks.brief.period.last}"
     ready = _("The link is ready: it is the first one below.")
-    return _back(f"{ready} {describe_early_end(form['to'], ticks.brief.period)}".strip())
+    return _redirect_back(f"{ready} {describe_early_end(form['to'], ticks.brief.period)}".strip())
 
 
 @blueprint.post("/lists/<int:list_id>/report/links/<int:link_id>/revoke")
 def revoke(list_id: int, link_id: int) -> Answer:
-    """End a link for good."""
-    _enter(list_id)
+    """Permanently delete one of the user's links."""
+    _require_list(list_id)
     if report_links().revoke(list_id, require_user().id, link_id):
-        return _back(_("The link is revoked. It no longer opens the report."))
-    return _back(_("You have no such link. It may have been revoked already."))
+        return _redirect_back(_("The link is revoked. It no longer opens the report."))
+    return _redirect_back(_("You have no such link. It may have been revoked already."))
 
 
 @blueprint.post("/lists/<int:list_id>/report/logo")
 def change_logo(list_id: int) -> Answer | tuple[str, int]:
-    """Replace or remove the person's logo, and show the report again with all choices."""
-    _enter(list_id)
+    """Replace or remove the user's logo, and show the report again with all choices."""
+    _require_list(list_id)
     user, file = require_user(), request.files.get("logo")
     try:
         if "remove" in request.form:
             report_logos().remove(user.id)
         else:
             g.logo_advice = report_logos().replace(user.id, file.read() if file else b"")
-    except NotAllowedNow as refusal:
-        return _page(list_id, request.form, str(refusal))
-    return _page(list_id, request.form)
+    except NotAllowedNow as error:
+        return _handle_form(list_id, request.form, str(error))
+    return _handle_form(list_id, request.form)
 
 
 @blueprint.get("/reports/logos/<uuid:secret>.webp")
 def show_logo(secret: UUID) -> Response:
-    """Send a logo to whoever has its address from a report."""
+    """Send a logo to whoever has its URL from a report."""
     keep_private()
     body = report_logos().find(secret)
     if body is None:
@@ -127,59 +132,62 @@ def show_logo(secret: UUID) -> Response:
     return Response(body, mimetype="image/webp")
 
 
-def _page(
-    list_id: int, sent: MultiDict[str, str], problem: str | None = None
+def _handle_form(
+    list_id: int, submitted: MultiDict[str, str], problem: str | None = None
 ) -> Answer | tuple[str, int]:
+    """Save the form if it was posted, and render it with its report and any error (`problem`)."""
     user, read = require_user(), services().catalogue.read
-    kept = services().lists.get(list_id, user.id)
+    domain_list = services().lists.get(list_id, user.id)
     roles = read(read_roles, list_id)
     is_posted = request.method == "POST"
-    if request.endpoint == "reports.change_logo" and "client" not in sent:
+    if request.endpoint == "reports.change_logo" and "client" not in submitted:
         is_posted = False  # A logo came without the form, which must not count as an empty one.
-    form, unticked = fill_in(list_id, roles, sent, is_posted=is_posted)
+    form, unticked = fill_in(list_id, roles, submitted, is_posted=is_posted)
     links = report_links().of_list(list_id, user.id)
     saved = None if is_posted else open_form(list_id, links, form)
-    report, ticks, words, is_withheld = None, None, "", False
+    report, ticks, search_text, is_withheld = None, None, "", False
     logo = report_logos().secret_of(user.id)
-    if kept.domains:
+    if domain_list.domains:
         try:
-            words = parse_search(form)
-            ticks, report = _read(list_id, form, unticked)
+            search_text = parse_search(form)
+            ticks, report = _build_report(list_id, form, unticked)
             if is_posted:
                 save_changes(ticks, form, unticked, links)
-                if "print" in sent:
-                    return _for_printing(report, logo, _address(list_id, form))
-                if leads_to_saved_form(sent):
-                    return redirect(_address(list_id, form), HTTPStatus.SEE_OTHER)
+                if "print" in submitted:
+                    return _render_for_print(report, logo, _form_url(list_id, form))
+                if leads_to_saved_form(submitted):
+                    return redirect(_form_url(list_id, form), HTTPStatus.SEE_OTHER)
                 saved, has_changed = catch_up(ticks, form, links)
                 unticked = saved.unticked
                 if has_changed:
-                    ticks, report = _read(list_id, form, unticked)
-        except (InvalidDomain, NotAllowedNow) as refusal:
-            problem, is_withheld = str(refusal), True
-            if leads_to_saved_form(sent):  # The refused text stays with its period.
-                form["from"], form["to"] = sent.get("from", ""), sent.get("to", "")
-            scope = MultiDict(one for one in form.items(multi=True) if one[0] in _SCOPE)
-            with suppress(InvalidDomain, NotAllowedNow):  # The form keeps its rows, if it can.
-                ticks, report = _read(list_id, scope, unticked)
+                    ticks, report = _build_report(list_id, form, unticked)
+        except (InvalidDomain, NotAllowedNow) as error:
+            problem, is_withheld = str(error), True
+            if leads_to_saved_form(submitted):  # Stay on the period of the rejected text.
+                form["from"], form["to"] = submitted.get("from", ""), submitted.get("to", "")
+            scope = MultiDict(pair for pair in form.items(multi=True) if pair[0] in _SCOPE_FIELDS)
+            with suppress(InvalidDomain, NotAllowedNow):  # Rebuild the rows without the texts.
+                ticks, report = _build_report(list_id, scope, unticked)
                 if is_posted:
                     save_ticks(ticks, form, unticked)
                     saved = read_saved_form(ticks, links)
-    typed = edits_in(form)
+    edits = edits_in(form)
     page = render_template(
         "reports/compose.html",
-        kept=kept,
+        kept=domain_list,
         form=form,
         ticks=ticks,
         clients=roles.clients or roles.rivals,
-        others=[one for one in (*roles.rivals, *roles.clients) if one.name != form["client"]],
+        others=[
+            domain for domain in (*roles.rivals, *roles.clients) if domain.name != form["client"]
+        ],
         rivals=rivals_in(form),
         periods=named_periods(readers_date()),
         latest_day=archive_today() + DAY,
         early_end=describe_early_end(form["to"], report.brief.period) if report else "",
-        typed=typed,
+        typed=edits,
         unshown=unshown_fields(form, report, [box.key for box in ticks.findings] if ticks else ()),
-        search=report and search_offers(report, form.get("find_in", ""), words, typed.pins),
+        search=report and search_offers(report, form.get("find_in", ""), search_text, edits.pins),
         is_withheld=is_withheld,
         logo=logo,
         logo_advice=g.get("logo_advice"),
@@ -201,33 +209,35 @@ def _page(
     return page, HTTPStatus.BAD_REQUEST if problem else HTTPStatus.OK
 
 
-def _read(
+def _build_report(
     list_id: int, form: MultiDict[str, str], unticked: Collection[str]
 ) -> tuple[Ticks, CompetitorReport]:
-    """Return the report that a form asks for. Raises: InvalidDomain, NotAllowedNow."""
+    """Return a form's checkbox state and its report. Raises: InvalidDomain, NotAllowedNow."""
     ticks = read_ticks(brief_of(list_id, form), form, unticked, suggests="print" not in form)
     brief, read = ticks.brief, services().catalogue.read
     return ticks, read(read_competitor_report, brief, is_over=is_over(brief.period))
 
 
-def _for_printing(report: CompetitorReport, logo: UUID | None, back: str) -> tuple[str, int]:
-    page = render_template("reports/shared.html", logo=logo, back=back, **values_of(report))
+def _render_for_print(
+    report: CompetitorReport, logo: UUID | None, back_url: str
+) -> tuple[str, int]:
+    page = render_template("reports/shared.html", logo=logo, back=back_url, **values_of(report))
     return page, HTTPStatus.OK
 
 
-def _address(list_id: int, form: MultiDict[str, str]) -> str:
-    """Return the address of the saved form for the same client and period."""
+def _form_url(list_id: int, form: MultiDict[str, str]) -> str:
+    """Return the URL of the saved form for the same client and period."""
     query = urlencode({field: form[field] for field in ("client", "from", "to")})
     return f"{url_for('reports.compose', list_id=list_id)}?{query}"
 
 
-def _enter(list_id: int) -> None:
-    """Let a form lead back to its page. Raises: NotFound if the person cannot see the list."""
+def _require_list(list_id: int) -> None:
+    """Raise NotFound unless the user can see the list, and set `g.back` to its report page."""
     services().lists.get(list_id, require_user().id)
     g.back = url_for("reports.compose", list_id=list_id, links="open")
 
 
-def _back(note: str) -> Answer:
+def _redirect_back(note: str) -> Answer:
     response = redirect(g.back, HTTPStatus.SEE_OTHER)
     leave_note(response, Note(note))
     return response

@@ -1,4 +1,9 @@
-"""The words and shapes of a competitor report. They are for a client, who knows none of ours."""
+"""Build the template context of a client report: summary, captions and sentences without jargon.
+
+A row is one piece of news about a rival, which the author can untick, and facts are a domain's ad
+counts and sample ads. Each part of the page lists its grounds, the keys of the data that it depends
+on (`event:12`), so that it can be removed from a shared report if that data is withdrawn.
+"""
 
 import re
 from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -45,32 +50,32 @@ from web.reports.clauses import (
     tell_row,
 )
 
-_QUOTED = 50
-_NAMED = 3
-"""Rivals whose biggest change is among the first sentences."""
+_MAX_QUOTE_LENGTH = 50
+_MAX_SUMMARY_RIVALS = 3
+"""The summary describes the biggest change of this many rivals."""
 
 
 def words_of(report: CompetitorReport, *, in_form: bool = False) -> Mapping[str, object]:
-    """Return the values of `reports/competitors.html`. `in_form` adds the author's fields."""
+    """Return the context of `reports/competitors.html`. `in_form` adds the author's fields."""
     brief, period = report.brief, report.brief.period
-    usual = _("{} and its rivals on Google") if brief.rivals else _("Google ads to {}")
+    default_title = _("{} and its rivals on Google") if brief.rivals else _("Google ads to {}")
     names, client = dict(report.names), brief.client
     names[client.name] = brief.client_name or names.get(client.name) or client.unicode
     facts = _show_facts(report)
     counted = sorted([*facts, *report.early_counts], key=lambda domain: domain != client)
     ticked_ads = {
-        domain: [one for one in own.ads if _key_of_ad(report, one) not in report.left_out]
-        for domain, own in report.facts.items()
+        domain: [ad for ad in entry.ads if _key_of_ad(report, ad) not in report.left_out]
+        for domain, entry in report.facts.items()
     }
     return {
         "in_form": in_form,
-        "report_title": brief.title or usual.format(names[client.name]),
+        "report_title": brief.title or default_title.format(names[client.name]),
         "names": names,
         "facts": facts,
         "counted": {domain: facts.get(domain) for domain in counted},
         "uncharted": {domain: Uncharted(count) for domain, count in report.early_counts.items()},
         "shops": sorted(
-            report.shops, key=lambda one: [client, *facts, one.domain].index(one.domain)
+            report.shops, key=lambda shop: [client, *facts, shop.domain].index(shop.domain)
         ),
         "key_of_figures": _key_of_figures(report),
         "has_figures": _key_of_figures(report) not in report.left_out,
@@ -88,15 +93,15 @@ def words_of(report: CompetitorReport, *, in_form: bool = False) -> Mapping[str,
         },
         "chapters": chapters_of(report, ticked_ads, in_form=in_form),
         "without_rows": _describe_rivals_without_rows(report, facts),
-        "uncounted": _uncounted(report),
+        "uncounted": _uncounted_names(report),
         "caption": partial(_caption, period),
         "period_name": name_period(period),
-        "rows": [one for rival in report.changes for one in (*rival.listed, *rival.further)],
+        "rows": [row for rival in report.changes for row in (*rival.listed, *rival.further)],
         "unconfirmed": len(unconfirmed_keys(report.choices).intersection(report.left_out)),
         "offers_of_unticked_rows": keys_of_offers(report.choices, brief.unticked),
         "summary": _summary(report, facts),
         "short_day": partial(_short_day, period),
-        "around": _around,
+        "around": _split_around,
         "in_a_row": partial(format_list, locale=LOCALE),
         "frame_of": frame_of,
         "quoted_grounds": quoted_grounds,
@@ -110,44 +115,47 @@ def words_of(report: CompetitorReport, *, in_form: bool = False) -> Mapping[str,
 
 
 def _grounds_of_rows(domain: DomainName, rows: Iterable[Change]) -> str:
-    every = (ground for row in rows for ground in opening_grounds(domain, row))
-    return " ".join(dict.fromkeys((domain.name, *every)))
+    grounds = (ground for row in rows for ground in opening_grounds(domain, row))
+    return " ".join(dict.fromkeys((domain.name, *grounds)))
 
 
 def _grounds_of_example(domain: DomainName, row: Change, words: str) -> str:
-    """An ad or an offer rests on the phrases of a row that it shows. An ending denies neither."""
-    shown = () if row.under else quoted_grounds(row, words)
+    """Return the grounds of an ad or offer: the row's phrases in it, or else the opening claim.
+
+    An offer's ending is not a ground, since withdrawing the ending leaves the example true.
+    """
+    quoted = () if row.under else quoted_grounds(row, words)
     opening = () if row.kind is ChangeKind.ENDED_OFFER else opening_grounds(domain, row)
-    return " ".join(shown or opening or [domain.name])
+    return " ".join(quoted or opening or [domain.name])
 
 
 def _grounds_of_offer(report: CompetitorReport, offer: Offer) -> str:
-    """An offer in the table goes with the row that tells of it, since its price may be misread."""
+    """Tie an offer in the table to the rows that report it, since its price may be misread."""
     return " ".join(
-        _grounds_of_example(own.domain, row, offer.headline)
-        for own in report.choices
-        if own.domain == offer.domain
-        for top in (*own.listed, *own.further)
-        for row in top.under or (top,)
+        _grounds_of_example(rival.domain, row, offer.headline)
+        for rival in report.choices
+        if rival.domain == offer.domain
+        for parent in (*rival.listed, *rival.further)
+        for row in parent.under or (parent,)
         if list(row.topics) == [offer.topic]
     )
 
 
 def _grounds_of_ad(report: CompetitorReport, stored: StoredAd) -> str:
-    """An ad that illustrates a row goes with that row."""
+    """Return the grounds that an ad takes from the rows that it illustrates."""
     key = stored.domain.name, stored.ad.advertiser_id, stored.ad.creative_id
-    rows = ((own, row) for own in report.changes for row in own.listed if row.ad_key == key)
+    rows = ((rival, row) for rival in report.changes for row in rival.listed if row.ad_key == key)
     headline = plain(stored.content.words.headline)
-    return " ".join(_grounds_of_example(own.domain, row, headline) for own, row in rows)
+    return " ".join(_grounds_of_example(rival.domain, row, headline) for rival, row in rows)
 
 
 def _grounds_of_use(report: CompetitorReport, use: BrandUse) -> list[str]:
-    rivals = [one for one in _rivals_except(report, ()) if one == use.target]
+    rivals = [rival for rival in _rivals_except(report, ()) if rival == use.target]
     return [f"use:{use.target}", *rivals]
 
 
 def _rivals_except(report: CompetitorReport, shown: Collection[DomainName]) -> list[str]:
-    return [one.name for one in report.brief.rivals or () if one not in shown]
+    return [rival.name for rival in report.brief.rivals or () if rival not in shown]
 
 
 def _key_of_figures(report: CompetitorReport) -> str:
@@ -155,7 +163,7 @@ def _key_of_figures(report: CompetitorReport) -> str:
 
 
 def _key_of_ad(report: CompetitorReport, stored: StoredAd) -> str:
-    """An ad that repeats an unticked one has that ad's box, so that one tick lets both in again."""
+    """Return an ad's checkbox key. Duplicates share an unticked ad's, so one tick restores all."""
     return report.repeats.get(key_of_ad(stored), key_of_ad(stored))
 
 
@@ -166,21 +174,23 @@ def _show_facts(report: CompetitorReport) -> Mapping[DomainName, ShownFacts]:
     Why a rival runs no ads is left to its row, which the author may have unticked.
     """
     today = archive_day(report.made_at)
-    axis, shown = axis_of_report(report.brief.period, today), {}
-    told = {own.domain for own in report.choices if any(map(_is_ending, own.listed))}
+    axis, displays = axis_of_report(report.brief.period, today), {}
+    with_ending = {rival.domain for rival in report.choices if any(map(_is_ending, rival.listed))}
     for domain, facts in report.facts.items():
-        one = show_facts(facts, today, axis)
-        since = one.none_since
-        marks = [mark for mark in one.chart.events if mark.day >= facts.period.first]
-        one = replace(
-            one,
-            chart=replace(one.chart, events=marks),
-            fall_ground=f"{FALL}:{domain.name}" if one.direction < 0 else "",
+        display = show_facts(facts, today, axis)
+        since = display.none_since
+        marks = [mark for mark in display.chart.events if mark.day >= facts.period.first]
+        display = replace(
+            display,
+            chart=replace(display.chart, events=marks),
+            fall_ground=f"{FALL}:{domain.name}" if display.direction < 0 else "",
             idle_ground=f"{IDLE}:{domain.name}/{since}/{facts.day}" if since else "",
         )
-        is_told = domain in told and facts.running_ads == 0
-        shown[domain] = replace(one, rest="") if is_told or not report.brief.with_acts else one
-    return shown
+        is_explained = domain in with_ending and facts.running_ads == 0
+        displays[domain] = (
+            replace(display, rest="") if is_explained or not report.brief.with_acts else display
+        )
+    return displays
 
 
 def _is_ending(row: Change) -> bool:
@@ -190,24 +200,24 @@ def _is_ending(row: Change) -> bool:
 def _summary(
     report: CompetitorReport, facts: Mapping[DomainName, ShownFacts]
 ) -> Sequence[Sequence[Clause]]:
-    """Return the lead, the biggest change of each of the first rivals, and what is only counted."""
+    """Return the summary's paragraphs: the top rivals' biggest changes, then counts of the rest."""
     edits, began = report.brief.edits, report.brief.period.first
-    rows = [(rival.domain, one) for rival in report.changes for one in rival.listed]
+    rows = [(rival.domain, row) for rival in report.changes for row in rival.listed]
     rows.sort(key=lambda pair: (not edits.is_lead(pair[1]), pair[1].place))
     biggest: dict[tuple[DomainName, bool], Change] = {}
-    for domain, one in rows:
-        is_removal = one.kind is ChangeKind.TAKEDOWN and (one.day or date.min) >= began
-        if (one.sentence and not one.is_only_listed) or is_removal or edits.is_lead(one):
-            biggest.setdefault((domain, is_mention(one)), one)
+    for domain, row in rows:
+        is_removal = row.kind is ChangeKind.TAKEDOWN and (row.day or date.min) >= began
+        if (row.sentence and not row.is_only_listed) or is_removal or edits.is_lead(row):
+            biggest.setdefault((domain, is_mention(row)), row)
     rivals = list(dict.fromkeys(domain for domain, _is_mention in biggest))
-    first = [
-        tell_row(domain, one, edits.wording_of(one))
-        for (domain, _is_mention), one in biggest.items()
-        if domain in rivals[:_NAMED]
+    sentences = [
+        tell_row(domain, row, edits.wording_of(row))
+        for (domain, _is_mention), row in biggest.items()
+        if domain in rivals[:_MAX_SUMMARY_RIVALS]
     ]
-    if not first and _key_of_figures(report) not in report.left_out:
-        first = [_in_figures(report, facts)]
-    others, used = rivals[_NAMED:], [one for one in report.brand_uses if one.ads]
+    if not sentences and _key_of_figures(report) not in report.left_out:
+        sentences = [_summarise_figures(report, facts)]
+    others, uses = rivals[_MAX_SUMMARY_RIVALS:], [use for use in report.brand_uses if use.ads]
     more = (
         plural(
             len(others), "{} other rival changed its ads.", "{} other rivals changed their ads."
@@ -221,21 +231,21 @@ def _summary(
     )
     brand = (
         plural(
-            len(used),
+            len(uses),
             "Your brand was used by {} advertiser.",
             "Your brand was used by {} advertisers.",
         ),
-        [ground for one in used for ground in _grounds_of_use(report, one)],
+        [ground for use in uses for ground in _grounds_of_use(report, use)],
     )
     counted = [
         Clause((words,), grounds)
-        for (words, grounds), members in ((more, others), (brand, used))
+        for (words, grounds), members in ((more, others), (brand, uses))
         if members
     ]
-    return [*([one] for one in first), *filter(None, [counted])]
+    return [*([clause] for clause in sentences), *filter(None, [counted])]
 
 
-def _in_figures(report: CompetitorReport, facts: Mapping[DomainName, ShownFacts]) -> Clause:
+def _summarise_figures(report: CompetitorReport, facts: Mapping[DomainName, ShownFacts]) -> Clause:
     """Return the figures of the rival that stands out, or else the client's.
 
     A rival with an unticked row is passed over, since its figures may tell the same story.
@@ -249,28 +259,28 @@ def _in_figures(report: CompetitorReport, facts: Mapping[DomainName, ShownFacts]
     rivals = {domain: shown for domain, shown in facts.items() if domain not in passed_over}
     if report.brief.with_acts and (standout := tell_standout(rivals, report.names)):
         domain, sentence = standout
-        told = tell_figures(f"{sentence} {source}", facts[domain])
-        return replace(told, grounds=[domain.name, *told.grounds])
+        clause = tell_figures(f"{sentence} {source}", facts[domain])
+        return replace(clause, grounds=[domain.name, *clause.grounds])
     if early := report.early_counts.get(client):
         ads = plural(early.ads, "{} running ad", "{} running ads")
         ads = ads if early.is_exact else _("at least {}").format(ads)
         sentence = _("Your site had {} on {}.").format(ads, format_day(early.day))
         return Clause((f"{sentence} {source}",))
-    own = facts.get(client)
-    if own is None or not own.figure:
+    client_facts = facts.get(client)
+    if client_facts is None or not client_facts.figure:
         return Clause((_("There are no figures for your site in this period."),))
-    sentence = _("Your site had {}.") if own.dated else _("Your site has {}.")
-    return tell_figures(f"{sentence.format(own.phrase)} {source}", own)
+    sentence = _("Your site had {}.") if client_facts.dated else _("Your site has {}.")
+    return tell_figures(f"{sentence.format(client_facts.phrase)} {source}", client_facts)
 
 
 def _describe_rivals_without_rows(
     report: CompetitorReport, facts: Mapping[DomainName, ShownFacts]
 ) -> Mapping[DomainName, Clause]:
-    """Return a sentence for each rival that has no row. It tells nothing that was unticked."""
-    told = {rival.domain for rival in report.changes if rival.listed}
+    """Return a sentence for each rival that has no row. It reveals nothing that was unticked."""
+    with_rows = {rival.domain for rival in report.changes if rival.listed}
     changed = {rival.domain for rival in report.choices}
     sentences = {}
-    for domain in facts.keys() - told - {report.brief.client}:
+    for domain in facts.keys() - with_rows - {report.brief.client}:
         shown, name = facts[domain], isolate(report.names[domain.name])
         numbers = shown.facts.numbers
         if numbers.ads is None or numbers.is_outdated:
@@ -287,13 +297,13 @@ def _describe_rivals_without_rows(
     return sentences
 
 
-def _uncounted(report: CompetitorReport) -> Sequence[str]:
+def _uncounted_names(report: CompetitorReport) -> Sequence[str]:
     """Return the names of the domains without facts, and how many more there are."""
-    named = (*report.compared, *report.unchecked_names)
+    domains = (*report.compared, *report.unchecked_names)
     counted = {*report.facts, *report.early_counts}
-    names = [domain.unicode for domain in named if domain not in counted]
-    rest = report.unchecked - len({*report.unchecked_names, *report.early_counts})
-    return [*names, _("{} more").format(number(rest))] if rest else names
+    names = [domain.unicode for domain in domains if domain not in counted]
+    unnamed = report.unchecked - len({*report.unchecked_names, *report.early_counts})
+    return [*names, _("{} more").format(number(unnamed))] if unnamed else names
 
 
 def _caption(period: Period, stored: StoredAd, until: date) -> str:
@@ -303,12 +313,12 @@ def _caption(period: Period, stored: StoredAd, until: date) -> str:
         return KINDS[ad.format]
     first, last = archive_day(ad.first_shown), archive_day(ad.last_shown)
     ended = _("{}, on {}") if first == last else _("{}, {} to {}")
-    words = _("{}, since {}") if last >= until - LAG else ended
-    said = plain(stored.content.words.headline, _QUOTED)
-    is_hidden = said and stored.content.picture and ad.format is not AdFormat.TEXT
-    name = f"“{isolate(said)}”" if is_hidden else KINDS[ad.format]
+    template = _("{}, since {}") if last >= until - LAG else ended
+    headline = plain(stored.content.words.headline, _MAX_QUOTE_LENGTH)
+    is_hidden = headline and stored.content.picture and ad.format is not AdFormat.TEXT
+    name = f"“{isolate(headline)}”" if is_hidden else KINDS[ad.format]
     years = period if first.year == last.year else Period(first, last)  # Both days get a year.
-    return words.format(name, _short_day(period, first), _short_day(years, last))
+    return template.format(name, _short_day(period, first), _short_day(years, last))
 
 
 def _short_day(period: Period, day: date) -> str:
@@ -316,7 +326,7 @@ def _short_day(period: Period, day: date) -> str:
     return str(format_date(day, pattern, locale=LOCALE))
 
 
-def _around(text: str, word: str) -> tuple[str, str, str]:
-    """Return a text split around a brand word. One in another spelling is not found."""
-    found = re.search(re.escape(word), text, re.IGNORECASE)
-    return (text[: found.start()], found[0], text[found.end() :]) if found else (text, "", "")
+def _split_around(text: str, word: str) -> tuple[str, str, str]:
+    """Return (before, match, after) for a brand word, ignoring case but not other spellings."""
+    match = re.search(re.escape(word), text, re.IGNORECASE)
+    return (text[: match.start()], match[0], text[match.end() :]) if match else (text, "", "")

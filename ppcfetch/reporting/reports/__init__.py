@@ -1,4 +1,11 @@
-"""Client reports: one domain of a list against the others, over a period.
+"""Client reports, which compare one domain of a list (the client) with its rivals over a period.
 
-Start at `competitor_report`.
+An author composes a report in a form, and shares it by a secret link. Start at `competitor_report`.
+
+- A *brief* holds a report's parameters, such as "Oak against Elm, in July".
+- A *chapter* is the part of a report about one domain.
+- A *row* is one piece of news about a rival, such as a price cut. The author can untick its
+  checkbox to leave it out. The *lead* is the row that opens the report.
+- A *legacy link* was created by an earlier release and has no stored page. Its report is rebuilt on
+  each visit, and must not gain content that its author never saw.
 """

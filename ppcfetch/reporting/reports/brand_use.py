@@ -1,7 +1,8 @@
-"""Who else used a client's brand in a period: in ads, in a name, or by paying for its site.
+"""Find the third parties that used a client's brand in a period, for the client's report.
 
-The findings of the author's brand alerts count, and so do the client's own advertisers that are
-somebody else, or new and not reviewed. Own accounts and partners never do.
+There are two sources: the findings of the author's brand alerts (brand words in an ad or a name),
+and advertisers that ran ads to the client's site and are either new and unreviewed, or have the
+verdict "somebody else". Advertisers with the verdict "own account" or "partner" never count.
 """
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -23,7 +24,9 @@ from ppcfetch.verdicts.accounts import read_accounts
 from ppcfetch.verdicts.store import MARKED_OTHER
 from ppcfetch.words import plain
 
-_FINDINGS = text(f"""
+# One row per alert and suspect, with the suspect's matching ads in the period. `said` is an example
+# [brand word, quotation]; `named` is the brand word in the suspect's name.
+_SELECT_FINDINGS = text(f"""
 SELECT finding.*, used.* FROM brand_alerts brand
 CROSS JOIN LATERAL (SELECT * FROM ({FINDINGS}) every WHERE alert_id = brand.id OFFSET 0) finding
 CROSS JOIN LATERAL (
@@ -46,15 +49,18 @@ WHERE brand.domain = :client AND brand.id IN ({alerts_of(":user")}) AND review I
 ORDER BY used.ads, review = 'other'
 """)
 
-# Anybody's verdict makes a candidate. The one that counts for the author is looked up afterwards.
-_MARKED = text(f"SELECT advertiser_id FROM ({MARKED_OTHER}) marked WHERE domain = :client")
+# Advertisers that any user marked as somebody else. The author's verdict is looked up afterwards.
+_SELECT_MARKED_OTHER = text(
+    f"SELECT advertiser_id FROM ({MARKED_OTHER}) marked WHERE domain = :client"
+)
 
-_ARRIVED = text(f"""
+_SELECT_ARRIVALS = text(f"""
 SELECT advertiser_id FROM events
 WHERE domain = :client AND day > :recent AND day <= :until AND kind = '{Kind.ADVERTISER_ACTIVE}'
 """)
 
-_PAYING = text(f"""
+# One row per given advertiser with ads to the client's site: ad counts and the newest headline.
+_SELECT_CLIENT_ADVERTISERS = text(f"""
 SELECT advertiser_id AS target, name, {archive_day_sql("first_shown")} AS since, counted.active,
     counted.new, (
         SELECT headline FROM ad_content JOIN ads USING (domain, advertiser_id, creative_id)
@@ -76,48 +82,57 @@ class BrandUse:
     """An advertiser or a domain that used the brand."""
 
     target: str
+    """The advertiser ID or domain name."""
     name: str
     is_other: bool
-    """Whether somebody has confirmed that it is somebody else."""
+    """Whether a user has confirmed that the target is unrelated to the client."""
     ads: int = 0
-    """Those to the client's site if it pays for any, or else those with a brand word."""
+    """The number of ads to the client's site if `to_client`, or else of ads with a brand word."""
     new: int = 0
     since: date | None = None
     to_client: bool = False
     quote: str = ""
     word: str = ""
-    """The brand word in the quote, or without ads in the name."""
+    """The brand word found in `quote`, or in the target's name if it has no ads."""
 
 
 def read_brand_uses(
     connection: Connection, brief: Brief, only: Collection[str] | None = None
 ) -> Sequence[BrandUse]:
-    """Return all uses, or `only` those of some targets: confirmed ones first, then by their ads."""
+    """Return the uses of the client's brand, optionally `only` for the given targets.
+
+    Uses with ads come first; within those, confirmed uses, then by descending ad count.
+    """
     if only is not None and not only:
         return []
     period = brief.period
-    values = brief.values | period.values | {"start": period.start, "after": start_of(period.after)}
-    found = {one.target: one for one in _findings(connection, values)}
-    arrived = set(connection.scalars(_ARRIVED, values))
-    targets = {*found, *arrived, *connection.scalars(_MARKED, values)}
+    parameters = (
+        brief.values | period.values | {"start": period.start, "after": start_of(period.after)}
+    )
+    findings = {use.target: use for use in _read_findings(connection, parameters)}
+    arrived = set(connection.scalars(_SELECT_ARRIVALS, parameters))
+    targets = {*findings, *arrived, *connection.scalars(_SELECT_MARKED_OTHER, parameters)}
     if only is not None:
         targets &= set(only)
-    keys = [(brief.client.name, one) for one in targets if DomainName(one).advertiser_id]
+    keys = [(brief.client.name, target) for target in targets if DomainName(target).advertiser_id]
     verdicts = {
         advertiser: account.verdict
         for (_client, advertiser), account in read_accounts(connection, keys, brief.user_id).items()
     }
     uses = {
-        target: found[target]
-        for target in targets & set(found)
+        target: findings[target]
+        for target in targets & set(findings)
         if verdicts.get(target) in {None, Verdict.OTHER}
     }
-    paying = [
-        one
-        for one, verdict in verdicts.items()
-        if verdict is Verdict.OTHER or (verdict is None and (one in arrived or one in uses))
+    third_parties = [
+        advertiser
+        for advertiser, verdict in verdicts.items()
+        if verdict is Verdict.OTHER
+        or (verdict is None and (advertiser in arrived or advertiser in uses))
     ]
-    for row in connection.execute(_PAYING, values | {"advertisers": paying}):
+    for row in connection.execute(
+        _SELECT_CLIENT_ADVERTISERS, parameters | {"advertisers": third_parties}
+    ):
         use = uses.get(row.target) or BrandUse(row.target, name_in(row), is_other=False)
         uses[row.target] = replace(
             use,
@@ -128,14 +143,16 @@ def read_brand_uses(
             to_client=True,
             quote=use.quote or plain(row.headline),
         )
-    twins = read_twins(connection, set(uses))
-    named = [replace(one, name=twins.get(one.target, one.name)) for one in uses.values()]
-    return sorted(named, key=lambda one: (not one.ads, not one.is_other, -one.ads, one.target))
+    unique_names = read_twins(connection, set(uses))
+    named_uses = [
+        replace(use, name=unique_names.get(use.target, use.name)) for use in uses.values()
+    ]
+    return sorted(named_uses, key=lambda use: (not use.ads, not use.is_other, -use.ads, use.target))
 
 
-def _findings(connection: Connection, values: Mapping[str, object]) -> Iterator[BrandUse]:
-    """Yield a target once for each alert that has found it, the most telling last."""
-    for row in connection.execute(_FINDINGS, values):
+def _read_findings(connection: Connection, parameters: Mapping[str, object]) -> Iterator[BrandUse]:
+    """Yield one use per alert and target, the use with the most ads last so that it wins."""
+    for row in connection.execute(_SELECT_FINDINGS, parameters):
         word, quote = row.said or (row.named, "")
         yield BrandUse(
             target=row.target,

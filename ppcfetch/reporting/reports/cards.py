@@ -1,4 +1,8 @@
-"""Choose the ads that stand for a domain in a period: its newest, and its longest-running."""
+"""Choose the sample ads ("cards") shown for a domain in a period: newest and longest-running.
+
+`facts.with_newest_ads` calls `read_candidates`, drops the ads that a report's author has excluded,
+and passes the remainder to `choose_cards`.
+"""
 
 import re
 from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -19,18 +23,21 @@ from ppcfetch.reporting.reports.period import Period
 from ppcfetch.tracking.news.reading.selection import read_ads_by_key
 from ppcfetch.tracking.news.reading.shown_payers import read_payers_of_period
 
-_SHOWN = 3
-"""Ads beside a domain's facts."""
-_CANDIDATES = 10
-"""Different ads of a domain that are read whole, to choose those."""
-_LOOKED_AT = 100
-"""The newest ads of each format, among which the candidates are."""
-_EARLIEST = 1_000
-"""The earliest ads of each format, among which the longest-running one is looked for."""
-_SEARCHED_WHOLE = 5_000
-"""Up to so many stored ads, all are looked at."""
+_MAX_CARDS = 3
+"""A domain gets this many cards, plus one for its longest-running ad."""
+_MAX_CANDIDATES = 10
+"""This many distinct new ads per domain are fully loaded, to choose the cards from."""
+_NEWEST_LIMIT = 100
+"""The candidates come from this many of the newest ads of each format."""
+_OLDEST_LIMIT = 1_000
+"""In a large domain, this many of the oldest ads per format are searched for the
+longest-running."""
+_MAX_SCANNED = 5_000
+"""A domain with up to this many stored ads is searched completely."""
 
-_NEWEST = text("""
+# The newest ad for each advertiser and distinct text or picture (`face`), newest first. `is_read`
+# says whether the ad's content has been downloaded.
+_SELECT_NEWEST_ADS = text("""
 SELECT asked.domain, different.*
 FROM unnest(CAST(:domains AS text[])) AS asked (domain)
 CROSS JOIN LATERAL (
@@ -54,9 +61,10 @@ CROSS JOIN LATERAL (
 ORDER BY first_shown DESC, creative_id
 """)
 
-# No index has both of an ad's days. Where the earliest ads had all ended, the last shown stand in.
+# One row per sampled ad, the longest-running first. No index covers both of an ad's dates, so this
+# samples the oldest ads (`is_early`) and, in case those have all ended, the most recently shown.
 # The constant limit keeps the planner from sorting all ads of a large domain.
-_LONGEST = text(f"""
+_SELECT_LONGEST_RUNNING_ADS = text(f"""
 SELECT asked.domain, advertiser_id, creative_id, is_early, EXISTS (
     SELECT FROM ad_content
     WHERE domain = asked.domain AND advertiser_id = found.advertiser_id
@@ -71,10 +79,10 @@ CROSS JOIN LATERAL (
             SELECT *, true AS is_early FROM (
                 SELECT advertiser_id, creative_id, first_shown, last_shown FROM ads
                 WHERE domain = asked.domain AND format = wanted.format AND first_shown < :end
-                ORDER BY first_shown NULLS FIRST LIMIT {_SEARCHED_WHOLE}
+                ORDER BY first_shown NULLS FIRST LIMIT {_MAX_SCANNED}
             ) earliest
             LIMIT (
-                SELECT CASE WHEN domains.ads > {_SEARCHED_WHOLE} THEN {_EARLIEST} END FROM domains
+                SELECT CASE WHEN domains.ads > {_MAX_SCANNED} THEN {_OLDEST_LIMIT} END FROM domains
                 WHERE domain = asked.domain
             )
         ) UNION ALL (
@@ -112,65 +120,76 @@ def read_candidates(
     clients: Collection[DomainName] | None,
     with_longest: bool,
 ) -> Mapping[DomainName, Candidates]:
-    """Return the ads among which each domain's cards are chosen."""
-    values = {
+    """Return the ads from which each domain's cards are chosen.
+
+    `viewer` is the user whose classification of advertisers applies.
+    """
+    parameters = {
         "domains": list(map(str, domains)),
         "formats": format_codes(None),
         "start": period.start,
         "end": start_of(period.after),
-        "looked_at": _LOOKED_AT,
+        "looked_at": _NEWEST_LIMIT,
     }
-    found = as_named_tuples(connection.execute(_NEWEST, values).all())
-    by_start = [row for row in found if row.is_read or with_longest]
-    by_length = connection.execute(_LONGEST, values).all() if with_longest else ()
+    newest_rows = as_named_tuples(connection.execute(_SELECT_NEWEST_ADS, parameters).all())
+    by_start = [row for row in newest_rows if row.is_read or with_longest]
+    by_duration = (
+        connection.execute(_SELECT_LONGEST_RUNNING_ADS, parameters).all() if with_longest else ()
+    )
+    # The rows of both queries begin with (domain, advertiser ID, creative ID).
     accounts, days = (
-        {(row[0], row[1]) for row in (*by_start, *by_length)},
+        {(row[0], row[1]) for row in (*by_start, *by_duration)},
         (period.first, period.last),
     )
-    payers = read_payers_of_period(connection, accounts, days, viewer, clients=clients)
-    by_length = [row for row in by_length if (row[0], row[1]) in payers]
-    longest = {row[0]: row.creative_id if row.is_early else "" for row in reversed(by_length)}
-    by_start = [row for row in by_start if (row[0], row[1]) in payers]
-    newest = _first_keys(by_start, 1)  # for a domain of which no ad was read
-    newest |= _first_keys((row for row in by_start if row.is_read), _CANDIDATES)
-    lasting = _first_keys(by_length, _SHOWN)
-    stored = read_ads_by_key(connection, set(chain(*newest.values(), *lasting.values())))
+    advertisers = read_payers_of_period(connection, accounts, days, viewer, clients=clients)
+    by_duration = [row for row in by_duration if (row[0], row[1]) in advertisers]
+    longest_ids = {row[0]: row.creative_id if row.is_early else "" for row in reversed(by_duration)}
+    by_start = [row for row in by_start if (row[0], row[1]) in advertisers]
+    newest = _first_keys(by_start, 1)  # Fallback for domains without any ad content.
+    newest |= _first_keys((row for row in by_start if row.is_read), _MAX_CANDIDATES)
+    lasting = _first_keys(by_duration, _MAX_CARDS)
+    ads_by_key = read_ads_by_key(connection, set(chain(*newest.values(), *lasting.values())))
     return {
         domain: Candidates(
-            newest=[stored[key] for key in newest.get(domain.name, ())],
-            lasting=[stored[key] for key in lasting.get(domain.name, ())],
-            longest_id=longest.get(domain.name, ""),
-            payers={key[1]: name for key, name in payers.items() if key[0] == domain.name},
+            newest=[ads_by_key[key] for key in newest.get(domain.name, ())],
+            lasting=[ads_by_key[key] for key in lasting.get(domain.name, ())],
+            longest_id=longest_ids.get(domain.name, ""),
+            payers={key[1]: name for key, name in advertisers.items() if key[0] == domain.name},
         )
         for domain in domains
     }
 
 
-def _first_keys(rows: Iterable[Sequence[Any]], most: int) -> dict[str, list[tuple[str, str, str]]]:
-    """Return the keys of each domain's first ads."""
+def _first_keys(rows: Iterable[Sequence[Any]], limit: int) -> dict[str, list[tuple[str, str, str]]]:
+    """Return (domain, advertiser ID, creative ID) for the first `limit` ads of each domain."""
     keys: dict[str, list[tuple[str, str, str]]] = {}
     for key in dict.fromkeys((row[0], row[1], row[2]) for row in rows):
         keys.setdefault(key[0], []).append(key)
-    return {domain: every[:most] for domain, every in keys.items()}
+    return {domain: domain_keys[:limit] for domain, domain_keys in keys.items()}
 
 
 def choose_cards(
     featured: Sequence[StoredAd], newest: Sequence[StoredAd], lasting: Sequence[StoredAd], day: date
 ) -> Sequence[StoredAd]:
-    """Return a domain's featured ads, its newest ones up to a day, and the first lasting one.
+    """Pick a domain's cards: `featured` ads, then the newest, then the longest-running ad.
 
-    Newest ads that have ended may show an old price, so they stand in only if none still runs.
+    Newest ads that ended before `day` may show an old price, so are used only if none still runs.
     """
     since = start_of(day - LAG)
     running = [stored for stored in newest if (stored.ad.last_shown or since) >= since]
     latest = _distinct(running or newest)
-    first = _distinct([*featured[: _SHOWN - 1], *latest[:1], *featured])[:_SHOWN]
-    cards = [*first, *(stored for stored in _distinct([*first, *latest]) if stored not in first)]
-    cards = cards[:_SHOWN]
+    leading = _distinct([*featured[: _MAX_CARDS - 1], *latest[:1], *featured])[:_MAX_CARDS]
+    cards = [
+        *leading,
+        *(stored for stored in _distinct([*leading, *latest]) if stored not in leading),
+    ]
+    cards = cards[:_MAX_CARDS]
     if not lasting or lasting[0] in cards:
         return cards
-    alike = [card for card in cards if has_face(card) and len(_distinct([card, lasting[0]])) == 1]
-    return [*(card for card in cards if card in featured or card not in alike), lasting[0]]
+    duplicates = [
+        card for card in cards if has_face(card) and len(_distinct([card, lasting[0]])) == 1
+    ]
+    return [*(card for card in cards if card in featured or card not in duplicates), lasting[0]]
 
 
 def has_face(stored: StoredAd) -> bool:
@@ -180,13 +199,13 @@ def has_face(stored: StoredAd) -> bool:
 
 
 def _distinct(ads: Sequence[StoredAd]) -> Sequence[StoredAd]:
-    """Return the first ad of each headline or look.
+    """Deduplicate ads by headline or similar picture, keeping the first of each group.
 
-    Headlines that begin like an earlier one come later, and raw placeholders such as {City} last.
+    Headlines that begin like an earlier one sort later, and raw placeholders such as {City} last.
     """
     ranked: dict[object, tuple[bool, bool, StoredAd]] = {}
     openings = set()
-    for stored in (same.ads[0] for same in fold_ads(ads)):
+    for stored in (group.ads[0] for group in fold_ads(ads)):
         headline = stored.content.words.headline or stored.ad.creative_id
         opening = re.split(" [-–|] ", headline)[0]
         ranked.setdefault(headline_key(headline), ("{" in headline, opening in openings, stored))

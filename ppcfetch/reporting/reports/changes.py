@@ -1,4 +1,10 @@
-"""What a client's rivals did in a period, in words that the client knows."""
+"""Turn the news about a client's rivals into the rows of a report, for `competitor_report`.
+
+A row describes an act (a launch, stop or similar change in the number of ads), a move (a change to
+an offer or phrase, such as a price cut), a takedown or a new advertiser. A topic is the ID shared
+by equivalent phrases. Each row has a key, such as `oak.example/event12`, under which the author can
+untick it to leave it out.
+"""
 
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
@@ -32,15 +38,16 @@ from ppcfetch.tracking.phrases.keys import key_of
 from ppcfetch.verdicts import Verdict
 from ppcfetch.words import LOCALE, _, isolate, number, plain
 
-_OF_FURTHER_RIVALS = 2
-_FOLDED = 10
-"""Further changes of a rival that open on the page, if the rival is shown in detail."""
-_OF_BEGINNINGS = (Kind.WORDING_NEW, Kind.WORDING_CHANGED, "running")
-"""In the keys of the rows about one offer. New rules may turn one of these rows into another."""
+_MAX_BRIEF_ROWS = 2
+"""A rival that is not shown in detail gets at most this many rows."""
+_MAX_COLLAPSED_ROWS = 10
+"""A rival shown in detail gets up to this many extra rows in an expandable section."""
+_OFFER_KEY_KINDS = (Kind.WORDING_NEW, Kind.WORDING_CHANGED, "running")
+"""The kinds in the row keys of one offer. New phrase rules may turn one kind into another."""
 
 
 class ChangeKind(IntEnum):
-    """What a rival did, for programs. The product follows `news_kinds.NEWS`."""
+    """A coarse category of change, for library users. The site's labels are in `NEWS`."""
 
     TAKEDOWN = auto()
     ADS_BACK = auto()
@@ -82,20 +89,21 @@ _CHANGE_KINDS: Mapping[str, ChangeKind] = {
 
 @dataclass(frozen=True, slots=True)
 class Change:
-    """One line about a rival."""
+    """One row of a report: something that a rival did."""
 
     kind: ChangeKind
     words: str
     day: date | None
     was: str = ""
+    """The phrase before the change."""
     is_doubted: bool = False
     offer: Offer | None = None
     ad_key: tuple[str, str, str] | None = None
-    """An ad that shows it."""
+    """The domain, advertiser ID and creative ID of an example ad."""
     paid_by: str = ""
-    """Who pays for that ad, unless that advertiser speaks for the rival."""
+    """The example ad's advertiser, unless that advertiser acts for the rival."""
     key: str = ""
-    """Names the row for an author who unticks it."""
+    """Identifies the row when the author unticks it."""
     label: str = ""
     note: str = ""
     sentence: str = ""
@@ -107,34 +115,35 @@ class Change:
     line: Line = Line("")  # noqa: RUF009 - it is frozen
     """The words that the client reads."""
     topics: Collection[int] = ()
-    """Those of all offers that the row tells of."""
+    """The topics of all offers that the row reports."""
     under: Sequence["Change"] = ()
-    """The first offers and messages of a launch, or endings of a stop, also unticked ones."""
+    """Nested rows, ticked or not: a launch's first offers and ad messages, or a stop's endings."""
     reach: float = 0
+    """The size of the change times the fraction of ads affected."""
     event_ids: Sequence[int] = ()
-    """The stored events that its words tell."""
+    """The stored events that the row reports."""
     is_only_listed: bool = False
     """Whether the row is an act that leads the report of another period."""
     phrases: Mapping[str, str] = field(default_factory=dict, hash=False)
-    """The new phrases that the row tells of, by their grounds."""
+    """The new phrases that the row reports, keyed by their event, as in `event:12`."""
 
 
 @dataclass(frozen=True, slots=True)
 class Changes:
-    """What one rival did."""
+    """The report rows about one rival."""
 
     domain: DomainName
     listed: Sequence[Change]
     counts: Mapping[ChangeKind, int]
-    """Of all its changes, listed or not, except minor ones."""
+    """The number of major changes of each kind, listed or not."""
     more: int
-    """How many are not listed."""
+    """How many changes are not in `listed`."""
     further: Sequence[Change] = ()
-    """The first of those."""
+    """The first of the unlisted changes, for the expandable section."""
 
     @property
     def key_of_further(self) -> str:
-        """Names all changes that are not listed, for an author who unticks them."""
+        """The key of the checkbox that unticks all unlisted changes together."""
         return f"{self.domain.name}/further"
 
 
@@ -153,14 +162,18 @@ def read_changes(  # noqa: PLR0913 - its released arguments stay
     with_payers: bool = True,
     is_over: bool = False,
 ) -> Sequence[Changes]:
-    """Return the rivals of which there is something to say, the one with the most important first.
+    """Return the changes of each rival that has any, the rival with the biggest news first.
 
-    An earlier takedown that still lasts is among the changes, since it explains the figures.
-    No launch quotes an `unticked` offer. `with_feeds` allows a row for many price changes together,
-    and `with_payers` rows for the acts of other accounts than a rival's own.
+    A rival `in_detail` gets `listed` main rows. An earlier takedown that still lasts is included,
+    since it explains the figures. No launch quotes an `unticked` offer. `with_feeds` allows a
+    summary row for many price changes, and `with_payers` the acts of accounts other than a rival's
+    own.
     """
-    wanted = BiggestEvents(
-        {one: listed + _FOLDED if one in in_detail else _OF_FURTHER_RIVALS for one in rivals},
+    query = BiggestEvents(
+        {
+            rival: listed + _MAX_COLLAPSED_ROWS if rival in in_detail else _MAX_BRIEF_ROWS
+            for rival in rivals
+        },
         period.first,
         period.last,
         kinds={kind for kind in Kind if NEWS[kind].is_reported},
@@ -168,68 +181,77 @@ def read_changes(  # noqa: PLR0913 - its released arguments stay
         with_payers=with_payers,
         of_any_reach=not with_feeds,
     )
-    takedowns = [one for one in read_takedowns(connection, rivals) if one.day < period.first]
-    news = read_ranked_news(connection, wanted, author, beside=takedowns, adapt=_for_client)
-    unread = defaultdict[str, Counter[ChangeKind]](Counter)
+    takedowns = [event for event in read_takedowns(connection, rivals) if event.day < period.first]
+    news = read_ranked_news(connection, query, author, beside=takedowns, adapt=_for_client)
+    unloaded = defaultdict[str, Counter[ChangeKind]](Counter)
     for (name, kind), count in news.further.items():
-        unread[name][_CHANGE_KINDS.get(kind, ChangeKind.OTHER)] += count
-    ranked = _ranked(news.rows, with_feeds=with_feeds and with_acts)
-    found = group(ranked, lambda one: one.domain)
+        unloaded[name][_CHANGE_KINDS.get(kind, ChangeKind.OTHER)] += count
+    ranked = _rank_major_rows(news.rows, with_feeds=with_feeds and with_acts)
+    events_by_rival = group(ranked, lambda row: row.domain)
     # Only the rows that are listed in detail get an ad beside them.
-    detailed = [own for domain, own in found.items() if domain in in_detail]
-    brief = (own[:_OF_FURTHER_RIVALS] for domain, own in found.items() if domain not in in_detail)
-    others = chain(*(own[listed : listed + _FOLDED] for own in detailed), *brief)
-    [with_ad] = news.detailed([one for own in detailed for one in own[:listed]])
+    detailed = [events for domain, events in events_by_rival.items() if domain in in_detail]
+    brief_rows = (
+        events[:_MAX_BRIEF_ROWS]
+        for domain, events in events_by_rival.items()
+        if domain not in in_detail
+    )
+    others = chain(
+        *(events[listed : listed + _MAX_COLLAPSED_ROWS] for events in detailed), *brief_rows
+    )
+    [with_ad] = news.detailed([row for events in detailed for row in events[:listed]])
     [without_ad] = news.detailed(list(others), ads=0)
-    shown = [
-        _renamed(_without_later_count(in_tense_of(period, row, is_over=is_over)), names or {})
+    shown_rows = [
+        _renamed(_without_current_count(in_tense_of(period, row, is_over=is_over)), names or {})
         for row in with_ad + without_ad
     ]
-    edited = {key.partition("/")[0] for key in unticked}
-    shown = [_with_bare_messages(one) if one.domain.name in edited else one for one in shown]
-    places = {one.id: place for place, one in enumerate(ranked)}
+    edited_domains = {key.partition("/")[0] for key in unticked}
+    shown_rows = [
+        _with_bare_messages(row) if row.domain.name in edited_domains else row for row in shown_rows
+    ]
+    ranks = {row.id: index for index, row in enumerate(ranked)}
     rows = {
-        domain: [replace(_of_row(one, period, unticked), place=places[one.id]) for one in own]
-        for domain, own in group(shown, lambda one: one.domain).items()
+        domain: [replace(_build_row(row, period, unticked), place=ranks[row.id]) for row in events]
+        for domain, events in group(shown_rows, lambda row: row.domain).items()
     }
     return [
-        _changes(own, rows[domain], unread[domain.name], listed) for domain, own in found.items()
+        _build_rival_changes(events, rows[domain], unloaded[domain.name], listed)
+        for domain, events in events_by_rival.items()
     ]
 
 
 def with_unticked_keys(changes: Changes, unticked: Collection[str]) -> Changes:
-    """Return a rival's changes, where a row that was unticked by a former key has that key."""
+    """Give each row that was unticked under a former key that key again, so it stays unticked."""
 
-    def keyed(row: Change) -> Change:
-        key = next((one for one in row.former_keys if one in unticked), row.key)
-        return replace(row, key=key, under=tuple(map(keyed, row.under)))
+    def rekey(row: Change) -> Change:
+        key = next((former for former in row.former_keys if former in unticked), row.key)
+        return replace(row, key=key, under=tuple(map(rekey, row.under)))
 
-    listed, further = ([*map(keyed, rows)] for rows in (changes.listed, changes.further))
+    listed, further = ([*map(rekey, rows)] for rows in (changes.listed, changes.further))
     return replace(changes, listed=listed, further=further)
 
 
 def without_unticked(changes: Changes, unticked: Collection[str]) -> Changes:
-    """Return a rival's changes without some rows. No row that the author has not seen moves up."""
+    """Remove a rival's unticked rows, without moving up rows that the author has not seen."""
     changes = with_unticked_keys(changes, unticked)
-    listed = [one for one in changes.listed if one.key not in unticked]
-    further = [one for one in changes.further if one.key not in unticked]
+    listed = [row for row in changes.listed if row.key not in unticked]
+    further = [row for row in changes.further if row.key not in unticked]
     counts = Counter(changes.counts)
     if changes.key_of_further in unticked:
-        return Changes(changes.domain, listed, counts & Counter(one.kind for one in listed), 0)
+        return Changes(changes.domain, listed, counts & Counter(row.kind for row in listed), 0)
     counts -= Counter(
-        one.kind for one in (*changes.listed, *changes.further) if one.key in unticked
+        row.kind for row in (*changes.listed, *changes.further) if row.key in unticked
     )
     more = changes.more - len(changes.further) + len(further)
     return Changes(changes.domain, listed, counts, more, further)
 
 
 def keys_of_offers(every: Iterable[Changes], unticked: Collection[str]) -> set[str]:
-    """Return the keys of the running offers that unticked rows tell of."""
+    """Return the offer-table keys of the offers that unticked rows report."""
     return {
-        f"{own.domain.name}/running{topic}"
-        for own in every
-        for top in (*own.listed, *own.further)
-        for row in (top, *top.under)
+        f"{rival.domain.name}/running{topic}"
+        for rival in every
+        for parent in (*rival.listed, *rival.further)
+        for row in (parent, *parent.under)
         if any(key in unticked for key in (row.key, *row.former_keys))
         for topic in row.topics
     }
@@ -237,59 +259,62 @@ def keys_of_offers(every: Iterable[Changes], unticked: Collection[str]) -> set[s
 
 def unconfirmed_keys(every: Iterable[Changes]) -> set[str]:
     """Return the keys of the rows that a report has only if its author ticks them."""
-    return {one.key for own in every for one in (*own.listed, *own.further) if one.is_doubted}
+    return {row.key for rival in every for row in (*rival.listed, *rival.further) if row.is_doubted}
 
 
-def _ranked(merged: Iterable[Event], *, with_feeds: bool) -> Sequence[Event]:
+def _rank_major_rows(merged: Iterable[Event], *, with_feeds: bool) -> Sequence[Event]:
     """Return a row for each major change, the unconfirmed ones last.
 
-    A new advertiser is a warning to a brand's guardian, but to a client it is less than a move.
+    New advertisers rank low: they are warnings in brand protection, but matter less to a client.
     """
-    major = filterfalse(is_minor, merged) if with_feeds else rank(_rows_of_older_link(merged))
+    major = filterfalse(is_minor, merged) if with_feeds else rank(_legacy_rows(merged))
     rows = map(without_doubted_parts, major)
-    return sorted(rows, key=lambda one: (one.is_doubted, one.kind is Kind.ADVERTISER_ACTIVE))
+    return sorted(rows, key=lambda row: (row.is_doubted, row.kind is Kind.ADVERTISER_ACTIVE))
 
 
 def _for_client(events: Sequence[Event]) -> list[Event]:
-    return list(_with_arrivals_at_rivals(list(filter(_is_told, events))))
+    return list(_with_arrivals_at_rivals(list(filter(_is_reportable, events))))
 
 
 def _with_arrivals_at_rivals(events: Sequence[Event]) -> Iterator[Event]:
-    """Yield the events so that the arrival of an act's payer joins the act, and warns nobody."""
-    payers = {(one.domain, one.advertiser_id) for one in events if one.act}
-    for one in events:
-        has_act = one.kind is Kind.ADVERTISER_ACTIVE and (one.domain, one.advertiser_id) in payers
-        yield replace(one, is_at_rival=True, verdict=None) if has_act else one
+    """Flag the arrival of an advertiser with an act, so it joins that row and is no warning."""
+    with_acts = {(event.domain, event.advertiser_id) for event in events if event.act}
+    for event in events:
+        has_act = (
+            event.kind is Kind.ADVERTISER_ACTIVE
+            and (event.domain, event.advertiser_id) in with_acts
+        )
+        yield replace(event, is_at_rival=True, verdict=None) if has_act else event
 
 
-def _rows_of_older_link(merged: Iterable[Event]) -> Iterator[Event]:
+def _legacy_rows(merged: Iterable[Event]) -> Iterator[Event]:
     """Yield what an earlier release listed: each price and ending alone, however few its ads."""
     for row in merged:
         singles = row.parts if row.move and row.away_since else ()
-        for one in fold_wordings(row.parts) if is_feed(row) else singles or (row,):
-            move = one.move
-            was_listed = move and one.is_owners and not (move.is_minor or move.is_small)
-            if was_listed or not is_minor(one):
-                yield one
+        for event in fold_wordings(row.parts) if is_feed(row) else singles or (row,):
+            move = event.move
+            was_listed = move and event.is_owners and not (move.is_minor or move.is_small)
+            if was_listed or not is_minor(event):
+                yield event
 
 
-def _changes(
-    events: Sequence[Event], rows: Sequence[Change], unread: Counter[ChangeKind], listed: int
+def _build_rival_changes(
+    events: Sequence[Event], rows: Sequence[Change], unloaded: Counter[ChangeKind], listed: int
 ) -> Changes:
-    counts = Counter(_kind(one) for one in events if one.verdict is not Verdict.OTHER)
-    more = len(events) - len(rows[:listed]) + unread.total()
-    return Changes(events[0].domain, rows[:listed], counts + unread, more, rows[listed:])
+    counts = Counter(_change_kind(event) for event in events if event.verdict is not Verdict.OTHER)
+    more = len(events) - len(rows[:listed]) + unloaded.total()
+    return Changes(events[0].domain, rows[:listed], counts + unloaded, more, rows[listed:])
 
 
-def _is_told(event: Event) -> bool:
-    """A rival's own account, or one that is back, is no news."""
+def _is_reportable(event: Event) -> bool:
+    """Return whether an event is news. A returning advertiser or a rival's own account is not."""
     if event.kind is Kind.ADVERTISER_ACTIVE:
         return event.away_since is None and event.verdict is not Verdict.OWN
     return event.row.is_reported
 
 
-def _without_later_count(row: Event) -> Event:
-    """Return a row whose sentence does not speak of now, if the period is over."""
+def _without_current_count(row: Event) -> Event:
+    """Drop the "now runs N ads" count from an act in a period that is over."""
     return replace(row, running_ads=None) if row.act and row.is_past else row
 
 
@@ -299,16 +324,16 @@ def _with_bare_messages(event: Event) -> Event:
 
 
 def _renamed(event: Event, names: Mapping[str, str]) -> Event:
-    """Return an event whose sentence calls its domain as the report does."""
+    """Return an event that uses the report's display name for its domain."""
     name = names.get(event.domain.name)
     return replace(event, brand=name, title=name) if name else event
 
 
-def _kind(event: Event) -> ChangeKind:
+def _change_kind(event: Event) -> ChangeKind:
     return _CHANGE_KINDS.get(event.move.kind if event.move else event.kind, ChangeKind.OTHER)
 
 
-def _key(event: Event) -> str:
+def _row_key(event: Event) -> str:
     if event.move is None:
         return f"{event.domain.name}/event{event.id}"
     if is_feed(event):
@@ -317,12 +342,15 @@ def _key(event: Event) -> str:
 
 
 def _former_keys(event: Event) -> list[str]:
-    kinds = [event.kind] if event.away_since else _OF_BEGINNINGS
+    """Return the keys that an event's row may have had under an earlier topic or kind."""
+    kinds = [event.kind] if event.away_since else _OFFER_KEY_KINDS
     topics = sorted(event.former_topics)
     keys = [f"{event.domain.name}/{kind}{topic}" for topic in topics for kind in kinds]
     if event.move and not event.away_since:  # A launch becomes a cut when the old price ends.
-        own = dict.fromkeys((event.move.topic, event.move.family or event.move.topic))
-        keys += [f"{event.domain.name}/{kind}{one}" for one in own for kind in kinds[:2]]
+        current_ids = dict.fromkeys((event.move.topic, event.move.family or event.move.topic))
+        keys += [
+            f"{event.domain.name}/{kind}{key_id}" for key_id in current_ids for kind in kinds[:2]
+        ]
     return keys
 
 
@@ -330,21 +358,25 @@ def _can_feature(event: Event, ad: StoredAd) -> bool:
     """Return whether a small card of an ad shows an event's phrase, and no raw placeholder."""
     headline = ad.content.words.headline or ""
     parts = event.phrase.split(" - ")
-    return "{" not in headline and all(key_of(one) in key_of(headline) for one in parts)
+    return "{" not in headline and all(key_of(part) in key_of(headline) for part in parts)
 
 
-def _of_row(row: Event, period: Period, unticked: Collection[str]) -> Change:
-    """Return a row whose words have nothing that is unconfirmed, or unticked under an act."""
+def _build_row(row: Event, period: Period, unticked: Collection[str]) -> Change:
+    """Build a row with its nested rows. Its text omits the unconfirmed and unticked ones."""
     members = row.opened if row.under else ()
-    under = [_of_event(replace(one, brand=row.brand, title=row.title), period) for one in members]
-    if under:
-        ticked = (not any(key in unticked for key in one.former_keys) for one in under)
-        kept = [one for one in compress(row.opened, ticked) if not one.is_doubted]
-        if len(kept) < len(under):  # The launch's ads show the same words.
-            rest = row.under[len(under) :]
-            row = replace(row, under=[*kept, *rest], opened=kept, shown=(), shared_words="")
-    change = replace(_of_event(row, period), under=under)
-    if is_feed(row):  # Its box is for this month's row, and not for the offers that it counts.
+    children = [
+        _build_change(replace(child, brand=row.brand, title=row.title), period) for child in members
+    ]
+    if children:
+        ticked = (not any(key in unticked for key in child.former_keys) for child in children)
+        included = [child for child in compress(row.opened, ticked) if not child.is_doubted]
+        if len(included) < len(children):  # The launch's ads show the same words.
+            unopened = row.under[len(children) :]
+            row = replace(
+                row, under=[*included, *unopened], opened=included, shown=(), shared_words=""
+            )
+    change = replace(_build_change(row, period), under=children)
+    if is_feed(row):  # Unticking hides only this month's summary, not the offers that it counts.
         key = f"{change.key}{period.last:%Y%m}"
         return replace(change, key=key, former_keys=[key, *change.former_keys], topics=())
     return change
@@ -352,15 +384,17 @@ def _of_row(row: Event, period: Period, unticked: Collection[str]) -> Change:
 
 def _keys_of_members(row: Event) -> list[str]:
     members = (row, *row.steps, *(row.opened if row.move else ()), *row.members)
-    return list(dict.fromkeys(key for one in members for key in (_key(one), *_former_keys(one))))
+    return list(
+        dict.fromkeys(key for event in members for key in (_row_key(event), *_former_keys(event)))
+    )
 
 
 def _topics(row: Event) -> set[int]:
-    return {one.move.topic for part in (row, *row.under) for one in part.members if one.move}
+    return {event.move.topic for part in (row, *row.under) for event in part.members if event.move}
 
 
 def _with_stop_first(line: Line, takedown: Event, period: Period) -> Line:
-    """Return a takedown's words. If the rival had stopped before, the stop is the client's news."""
+    """Reword a takedown to lead with the stop that preceded it, if there was one."""
     stop = takedown.members[-1]
     if stop.act is None or not stop.act.before:
         return line
@@ -379,7 +413,7 @@ def _with_stop_first(line: Line, takedown: Event, period: Period) -> Line:
     )
 
 
-def _of_event(event: Event, period: Period) -> Change:
+def _build_change(event: Event, period: Period) -> Change:
     # The author's verdicts are not for the client.
     line = (
         describe_move(event, period.last)
@@ -391,15 +425,15 @@ def _of_event(event: Event, period: Period) -> Change:
         line = line.with_clauses(Clause((), grounds_of(*event.members)), ())
     last = event.latest
     is_current = event.has_current_ad and not (event.move and event.away_since)
-    ad = next((one for one in last.shown if is_current and _can_feature(last, one)), None)
+    ad = next((stored for stored in last.shown if is_current and _can_feature(last, stored)), None)
     return Change(
-        _kind(event),
+        _change_kind(event),
         quote_move(event) or line.subject,
         event.away_since if event.move and event.away_since else event.day,
         event.old_phrase,
         event.is_doubted,
         ad_key=(ad.domain.name, ad.ad.advertiser_id, ad.ad.creative_id) if ad else None,
-        key=_key(event),
+        key=_row_key(event),
         label=event.row.label,
         note=size_of(event),
         sentence=tell_move(event),
@@ -413,5 +447,5 @@ def _of_event(event: Event, period: Period) -> Change:
             for move in (event, *event.steps, *event.opened)
             if move.phrases and not move.away_since
         },
-        event_ids=sorted({one.id for part in (event, *event.opened) for one in part.members}),
+        event_ids=sorted({member.id for part in (event, *event.opened) for member in part.members}),
     )

@@ -1,4 +1,8 @@
-"""One domain in a report: who paid, and with which ads. Nothing is read of any other domain."""
+"""Read a report's chapter about one domain: who advertised it in a period, and example ads.
+
+`report.read_report` calls this for the client and its biggest rivals. No other domain's data is
+read. A verdict classifies an advertiser as the domain's own account, a partner or somebody else.
+"""
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -22,15 +26,16 @@ from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.accounts import read_accounts
 
 PAYERS = 100
-"""So many of the largest advertisers are counted, and as many of the newest."""
+"""A chapter covers this many of the largest advertisers, plus as many of the newest."""
 LOOKED_AT = 5_000
-"""Ads of each format among which words are counted and examples are chosen."""
+"""Up to this many ads per format are sampled, to pick examples and count the ads with text."""
 EXAMPLES = 24
 
-_OVERLAPS = "last_shown >= :start AND (first_shown > :end) IS NOT TRUE"
+_IN_PERIOD = "last_shown >= :start AND (first_shown > :end) IS NOT TRUE"
 
-_PAYERS = text(f"""
-WITH held AS MATERIALIZED (SELECT * FROM domain_advertisers WHERE domain = :domain AND {_OVERLAPS})
+# One row per large or recent advertiser with ads in the period, with its ad counts.
+_SELECT_ADVERTISERS = text(f"""
+WITH held AS MATERIALIZED (SELECT * FROM domain_advertisers WHERE domain = :domain AND {_IN_PERIOD})
 SELECT advertiser_id, name, first_shown, counted.active, counted.new,
     EXISTS (
         SELECT FROM ad_days WHERE domain = :domain AND advertiser_id = listed.advertiser_id
@@ -48,9 +53,10 @@ CROSS JOIN LATERAL (
 WHERE counted.active > 0 ORDER BY counted.active DESC, advertiser_id
 """)
 
-# Among new ads advertisers take turns, so that a large one cannot hide a small one, and so do their
-# formats. Of the older ones, those come first that had run longest by the end of the period.
-_ADS = text(f"""
+# One row per example ad with a distinct text or picture (`face`), plus the sample's totals. New ads
+# are picked round-robin by advertiser and format, so that a large advertiser cannot hide a small
+# one. Older ads are ranked by how long they had run by the end of the period.
+_SELECT_EXAMPLE_ADS = text(f"""
 WITH latest AS MATERIALIZED (
     SELECT found.* FROM unnest(CAST(:formats AS smallint[])) AS wanted (format)
     CROSS JOIN LATERAL (
@@ -67,7 +73,7 @@ WITH latest AS MATERIALIZED (
             AND creative_id = latest.creative_id
         OFFSET 0
     ) said ON true
-    WHERE {_OVERLAPS}
+    WHERE {_IN_PERIOD}
 ), different AS (
     SELECT DISTINCT ON (is_new, advertiser_id, face) * FROM shown WHERE face IS NOT NULL
     ORDER BY is_new, advertiser_id, face,
@@ -101,68 +107,78 @@ class PeriodPayer:
     """An advertiser with ads to the domain in the period."""
 
     name: str
-    """Its ID if the name is hidden or unknown, and with a part of it if another has the same."""
+    """The name, plus part of the ID if it is ambiguous; just the ID if it is hidden or unknown."""
     verdict: Verdict | None
     ads: int
     new: int
     first_shown: datetime | None
     may_be_earlier: bool
+    """Whether some ads have no start date, so that `first_shown` may be too late."""
     is_new: bool
 
 
 @dataclass(frozen=True, slots=True)
 class Chapter:
-    """What happened at a domain."""
+    """A domain's advertisers and example ads in a period."""
 
     payers: Sequence[PeriodPayer]
-    """Somebody else and newcomers first, then by their ads."""
+    """The advertisers: those classed as somebody else first, then newcomers, then by ad count."""
     new: Sequence[StoredAd]
-    """Different ads that began in the period and were read."""
+    """Distinct ads that began in the period and whose content is known."""
     continuing: Sequence[StoredAd]
-    """Likewise of those that began earlier, the longest running first."""
+    """Distinct ads that began before the period, the longest-running first."""
     looked_at: int
+    """The number of sampled ads, of which `with_words` have known text."""
     with_words: int
     twins: Mapping[str, str] = field(default_factory=dict, hash=False)
-    """What to call advertisers whose name another one has too."""
+    """Unambiguous display names for advertisers that share a name, by advertiser ID."""
 
 
 def read_chapter(
     connection: Connection, domain: DomainName, period: Period, author: int
 ) -> Chapter:
     """Return a domain's advertisers as the author sees them, and examples of its ads."""
-    values = {
+    parameters = {
         "domain": domain.name,
         "formats": sorted(FORMATS),
         "start": start_of(period.first),
         "end": end_of(period.last),
         **period.values,
     }
-    paying = {(domain.name, row.advertiser_id): row for row in connection.execute(_PAYERS, values)}
-    rows = connection.execute(_ADS, values).all()
-    accounts = read_accounts(connection, paying, author)
-    twins = read_twins(
-        connection, {row.advertiser_id for row in (*paying.values(), *rows)} - {None}
+    advertiser_rows = {
+        (domain.name, row.advertiser_id): row
+        for row in connection.execute(_SELECT_ADVERTISERS, parameters)
+    }
+    rows = connection.execute(_SELECT_EXAMPLE_ADS, parameters).all()
+    accounts = read_accounts(connection, advertiser_rows, author)
+    unique_names = read_twins(
+        connection, {row.advertiser_id for row in (*advertiser_rows.values(), *rows)} - {None}
     )
     span = Span(first_day=period.first, last_day=period.last)
-    came = read_events(connection, [domain], span, author, kinds={Kind.ADVERTISER_ACTIVE})
-    newcomers = {one.advertiser_id for one in came if one.away_since is None}
-    payers = [_payer(row, accounts[key].verdict, twins, newcomers) for key, row in paying.items()]
+    arrivals = read_events(connection, [domain], span, author, kinds={Kind.ADVERTISER_ACTIVE})
+    newcomers = {event.advertiser_id for event in arrivals if event.away_since is None}
+    advertisers = [
+        _build_advertiser(row, accounts[key].verdict, unique_names, newcomers)
+        for key, row in advertiser_rows.items()
+    ]
     new, continuing = (
-        [same.face for same in fold_ads(stored_ad(row) for row in rows if row.is_new is is_new)]
+        [group.face for group in fold_ads(stored_ad(row) for row in rows if row.is_new is is_new)]
         for is_new in (True, False)
     )
-    payers.sort(key=lambda payer: (payer.verdict is not Verdict.OTHER, not payer.is_new))
-    return Chapter(payers, new, continuing, rows[0].looked_at, rows[0].with_words, twins)
+    advertisers.sort(key=lambda entry: (entry.verdict is not Verdict.OTHER, not entry.is_new))
+    return Chapter(
+        advertisers, new, continuing, rows[0].looked_at, rows[0].with_words, unique_names
+    )
 
 
-def _payer(
+def _build_advertiser(
     row: Row[Any],
     verdict: Verdict | None,
-    twins: Mapping[str, str],
+    unique_names: Mapping[str, str],
     newcomers: Collection[str | None],
 ) -> PeriodPayer:
     return PeriodPayer(
-        name=twins.get(row.advertiser_id) or row.name or row.advertiser_id,
+        name=unique_names.get(row.advertiser_id) or row.name or row.advertiser_id,
         verdict=verdict,
         ads=row.active,
         new=row.new,

@@ -1,6 +1,8 @@
-"""What a person last chose for the report to each client. The form starts from it.
+"""Store what a user last entered in the report form for each client, to prefill the form.
 
-Names and pins are presets of the list, which all its editors share.
+`web.reports` uses `ReportChoices`, which mostly wraps `saved_form` in transactions. Choices (title,
+sender, rivals) apply to all reports to a client, and a draft to one period. Presets (rivals'
+display names and pinned offers) belong to the domain list, and all its editors share them.
 """
 
 from collections.abc import Collection, Sequence
@@ -27,7 +29,8 @@ from ppcfetch.tracking.scope import listed_for
 from ppcfetch.verdicts.names import Likeness, brand_name, likeness
 from ppcfetch.words import plain
 
-_OF_LIST = text(f"""
+# One row per client: the user's choices and most recently edited draft.
+_SELECT_CHOICES = text(f"""
 SELECT client, client_name, title, sender, unticked, ARRAY(
     SELECT domain FROM ({listed_for(":user")}) listed
     WHERE list_id = :list AND domain = ANY(rivals) ORDER BY domain
@@ -39,11 +42,11 @@ SELECT client, client_name, title, sender, unticked, ARRAY(
 FROM report_choices chosen WHERE user_id = :user AND list_id = :list ORDER BY chosen_at DESC
 """)
 
-_LATEST_SENDER = text("""
+_SELECT_LATEST_SENDER = text("""
 SELECT sender FROM report_choices WHERE user_id = :user ORDER BY chosen_at DESC LIMIT 1
 """)
 
-_BUSINESS_NAMES = text("""
+_SELECT_BUSINESS_NAMES = text("""
 SELECT business FROM (
     SELECT business FROM ad_content WHERE domain = :domain AND business IS NOT NULL LIMIT 200
 ) some_ads
@@ -53,29 +56,29 @@ GROUP BY business ORDER BY count(*) DESC, business
 
 @dataclass(frozen=True, slots=True)
 class Choices:
-    """The choices that hold for the next period too, and the draft of the latest period."""
+    """A user's lasting report settings for one client, and the most recently edited draft."""
 
     client: DomainName
     rivals: Sequence[DomainName]
-    """Those that are still in the list."""
+    """The selected rivals that are still in the list."""
     title: str
     sender: str
     unticked: Collection[str]
-    """Findings, rows about rivals, and the IDs of saved ads."""
+    """The keys of the brand findings, news rows and saved ads that the user has left out."""
     client_name: str = ""
     draft: Draft | None = None
 
 
 class ReportChoices:
-    """The choices of all people. Raises: DatabaseUnavailable from every method."""
+    """The store of report form settings. Raises: DatabaseUnavailable from every method."""
 
     def __init__(self, engine: Engine) -> None:
         self._engine = engine
 
     def of_list(self, list_id: int, user_id: int) -> Sequence[Choices]:
-        """Return a person's choices for each client of a list, the latest first."""
+        """Return a user's choices for each client of a list, the latest first."""
         with translated(), self._engine.connect() as connection:
-            rows = connection.execute(_OF_LIST, {"list": list_id, "user": user_id}).all()
+            rows = connection.execute(_SELECT_CHOICES, {"list": list_id, "user": user_id}).all()
         return [
             Choices(
                 DomainName(row.client),
@@ -90,39 +93,41 @@ class ReportChoices:
         ]
 
     def latest_sender(self, user_id: int) -> str:
-        """Return the sender of a person's latest report to any client."""
+        """Return the sender of a user's latest report to any client."""
         with translated(), self._engine.connect() as connection:
-            return connection.scalar(_LATEST_SENDER, {"user": user_id}) or ""
+            return connection.scalar(_SELECT_LATEST_SENDER, {"user": user_id}) or ""
 
     def suggest_name(self, client: DomainName) -> str:
         """Return a business name from the client's ads that matches its domain, if there is one."""
         with translated(), self._engine.connect() as connection:
-            names = connection.scalars(_BUSINESS_NAMES, {"domain": client.name}).all()
-        name = next((plain(one) for one in names if likeness(one, client) is Likeness.SAME), "")
+            names = connection.scalars(_SELECT_BUSINESS_NAMES, {"domain": client.name}).all()
+        name = next((plain(name) for name in names if likeness(name, client) is Likeness.SAME), "")
         return name and (brand_name(name, client) or name)
 
     def read_form(self, key: FormKey) -> SavedForm:
-        """Return what is saved for a report's form."""
+        """Return the saved state of a report form."""
         with translated(), self._engine.connect() as connection:
             return read_form(connection, key)
 
     def save_form(self, key: FormKey, edit: FormEdit) -> None:
-        """Save what a submission of the form changes. Raises: NotAllowedNow."""
+        """Save the changes of one form submission. Raises: NotAllowedNow."""
         with translated(), self._engine.begin() as connection:
             save_form(connection, key, edit)
 
     def remember(self, brief: Brief, unticked: Collection[str]) -> None:
-        """Store the choices of a report that was shown or shared, in place of the saved ones."""
+        """Overwrite the saved form with a report's parameters, leaving the presets unchanged."""
         key = FormKey(brief.user_id, brief.list_id, brief.client, brief.period)
         saved = self.read_form(key)
-        now = {field: one for field, one in Draft.of(brief).fields.items() if not is_preset(field)}
-        now |= {field: one for field, one in saved.fields.items() if is_preset(field)}
-        now |= {"title": brief.title, "sender": brief.sender, "client_name": brief.client_name}
-        now["rival"] = joined(one.name for one in brief.rivals or ())
-        self.save_form(key, FormEdit(saved.fields, now, unticked, saved.unticked))
+        fields = {
+            field: value for field, value in Draft.of(brief).fields.items() if not is_preset(field)
+        }
+        fields |= {field: value for field, value in saved.fields.items() if is_preset(field)}
+        fields |= {"title": brief.title, "sender": brief.sender, "client_name": brief.client_name}
+        fields["rival"] = joined(rival.name for rival in brief.rivals or ())
+        self.save_form(key, FormEdit(saved.fields, fields, unticked, saved.unticked))
 
     def presets(self, list_id: int, user_id: int) -> Edits:
-        """Return the names and pins of a list that a person sees."""
+        """Return a list's display names and pinned offers, if the user can see the list."""
         with translated(), self._engine.connect() as connection:
             return read_presets(connection, list_id, user_id)
 
@@ -133,7 +138,7 @@ class ReportChoices:
             write_presets(connection, key, before, brief.edits)
 
     def without_hidden_names(self, list_id: int, edits: Edits) -> Edits:
-        """Return edits as a link shows them."""
+        """Redact hidden advertiser names from the author's edits, as a shared link does."""
         if not (edits.names or edits.wordings):
             return edits
         with translated(), self._engine.connect() as connection:

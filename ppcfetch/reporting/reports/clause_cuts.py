@@ -1,7 +1,7 @@
-"""Cut withdrawn claims out of a stored page whose clauses name their own grounds.
+"""Remove withdrawn claims from the stored HTML of a shared report, for `corrections`.
 
-Nothing here reads our own sentences, so those can be reworded or translated. `stored_page`
-describes the attributes and classes.
+Each clause lists its grounds, the keys of the facts that it depends on, such as `event:12`. Our own
+sentences are never parsed, so they can be reworded or translated. See `stored_page` for the markup.
 """
 
 from collections.abc import Mapping, Sequence
@@ -12,8 +12,8 @@ from ppcfetch.reporting.reports.repeats import cut_repeated_phrase, says
 from ppcfetch.reporting.reports.stored_page import grounds_of_part, parts_resting_on
 from ppcfetch.reporting.reports.withdrawals import ToldClaim
 
-_OPENING_JOINTS = ".//*[@class='series']/*[1]/*[@class='joint']"
-_QUOTATIONS_OF_ROW = "ancestor-or-self::li[1]//*[@class='quotation']"
+_LEADING_SEPARATORS_XPATH = ".//*[@class='series']/*[1]/*[@class='joint']"
+_ROW_QUOTATIONS_XPATH = "ancestor-or-self::li[1]//*[@class='quotation']"
 
 
 def has_clauses(body: HtmlElement) -> bool:
@@ -22,22 +22,22 @@ def has_clauses(body: HtmlElement) -> bool:
 
 
 def cut_clauses(body: HtmlElement, claims: Mapping[str, ToldClaim]) -> None:
-    """Remove the withdrawn ones of some claims, given by ground, from the body of a page."""
+    """Remove the elements that depend on withdrawn claims. `claims` is keyed by ground."""
     withdrawn = {ground for ground, claim in claims.items() if claim.withdrawn_on}
     for part in body.findall(".//*[@data-rests-on]"):
-        own = claims.keys() & grounds_of_part(part)
-        if own & withdrawn and (own <= withdrawn or "data-shared" not in part.attrib):
+        grounds = claims.keys() & grounds_of_part(part)
+        if grounds & withdrawn and (grounds <= withdrawn or "data-shared" not in part.attrib):
             part.drop_tree()
-    for joint in body.xpath(_OPENING_JOINTS):
-        joint.drop_tree()
+    for separator in body.xpath(_LEADING_SEPARATORS_XPATH):
+        separator.drop_tree()
     for ground in withdrawn:
         for part in parts_resting_on(body, claims[ground].domain):
             cut_repeated_phrase(part, claims[ground], claims)
 
 
 def find_quotation_in(parts: Sequence[HtmlElement], phrase: str) -> str:
-    """Return the quotation among the parts of a claim, or else one in its row with its phrase."""
-    own = [part for part in parts if part.get("class") == "quotation"]
-    beside = (found for part in parts for found in part.xpath(_QUOTATIONS_OF_ROW))
-    quotations = own or [found for found in beside if says(found.text_content(), phrase)]
-    return str(min((found.text_content() for found in quotations), key=len, default=""))
+    """Return the shortest quotation among a claim's elements, or in their row with `phrase`."""
+    direct = [part for part in parts if part.get("class") == "quotation"]
+    in_row = (quote for part in parts for quote in part.xpath(_ROW_QUOTATIONS_XPATH))
+    quotations = direct or [quote for quote in in_row if says(quote.text_content(), phrase)]
+    return str(min((quote.text_content() for quote in quotations), key=len, default=""))

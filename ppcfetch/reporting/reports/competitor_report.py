@@ -1,4 +1,10 @@
-"""The report that an agency sends: what rivals did, who used the brand, figures and examples."""
+"""Build the report that an agency sends to a client: rivals' news, brand use, figures and ads.
+
+`web.reports` calls `read_competitor_report` with a `Brief`, the report's parameters. Each piece of
+news is a row, which the author can untick by its key. An act is a launch, stop or similar change in
+the number of ads. A legacy link (`brief.listed_by` is set) was shared under an earlier release and
+is rebuilt on each visit, so content that its author never saw must be filtered out.
+"""
 
 from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
@@ -44,8 +50,9 @@ from ppcfetch.tracking.news.reading.history import is_unfinished
 from ppcfetch.tracking.news.reading.selection import read_ads_by_key
 from ppcfetch.tracking.news.rows.ranking import BIGGEST
 
-# Newer rules tell again, as a move, what an author has read about a whole headline.
-_KNOWN_LATER = text("""
+# Events found after a link was created, except replacements for superseded events about the same
+# ads: newer rules report a headline change, which the author has read, again as a phrase change.
+_SELECT_LATER_EVENTS = text("""
 SELECT id FROM events later
 WHERE id = ANY(CAST(:ids AS bigint[])) AND known_at > :listed_by AND NOT EXISTS (
     SELECT FROM events told
@@ -57,19 +64,19 @@ WHERE id = ANY(CAST(:ids AS bigint[])) AND known_at > :listed_by AND NOT EXISTS 
 
 @dataclass(frozen=True, slots=True)
 class Compared:
-    """A domain in the comparison."""
+    """One domain's entry in the comparison of active ads."""
 
     domain: DomainName
     trend: Trend
     growth: int | None
-    """Active ads against the day before the period; None if the archive had dropped some."""
+    """The change in active ads since the day before the period; None if ads may have expired."""
     until: date | None
     """The day of its last check, if that was before the end of the period."""
 
 
 @dataclass(frozen=True, slots=True)
 class Example:
-    """An ad that the client should see: a saved one with its note."""
+    """A saved ad that the author shows to the client, with the author's note."""
 
     ad: StoredAd
     note: str = ""
@@ -78,7 +85,7 @@ class Example:
 
 @dataclass(frozen=True, slots=True)
 class CompetitorReport:
-    """What a client reads."""
+    """The content of a client report, plus the unticked rows that only the author's form shows."""
 
     brief: Brief
     made_at: datetime
@@ -87,60 +94,60 @@ class CompetitorReport:
     """The first ad that is shown of each rival."""
     brand_uses: Sequence[BrandUse]
     compared: Mapping[DomainName, Compared]
-    """The most active ads first."""
+    """The checked domains, by descending number of active ads."""
     unchecked: int
-    """Domains without a complete check since the period began."""
+    """How many domains have had no complete check since the period began."""
     unchecked_names: Sequence[DomainName]
     examples: Sequence[Example]
     is_unfinished: bool
-    """Whether ads of its domains are still being read, or their past filled in."""
+    """Whether the domains' ads are still being read, or their history is being backfilled."""
     choices: Sequence[Changes] = ()
-    """The changes with the rows that the author has unticked."""
+    """Each rival's changes including the unticked rows, for the author to choose from."""
     names: Mapping[str, str] = field(default_factory=dict)
-    """What people call each domain."""
+    """Each domain's display name."""
     left_out: Collection[str] = ()
     """The keys of the rows that are unticked, or unconfirmed and not ticked."""
     shops: Sequence[Shop] = ()
     """What the client and the first rivals offer at the end of the period."""
     more_shops: int = 0
     facts: Mapping[DomainName, Facts] = field(default_factory=dict)
-    """The client first, then the rivals with the most running ads."""
+    """Each domain's figures and sample ads: the client first, then rivals by running ads."""
     mentions: Sequence[MentionRows] = ()
     """The ads in which rivals name the client. Only the ticked ones are among the changes."""
     repeats: Mapping[str, str] = field(default_factory=dict)
-    """For the key of an ad that repeats an unticked ad's words or picture, the key of that ad."""
+    """Maps the key of each duplicate (same text or picture) of an unticked ad to that ad's key."""
     early_counts: Mapping[DomainName, EarlyCount] = field(default_factory=dict)
-    """The running ads of the partly read domains, which have no `facts`."""
+    """Provisional ad counts of the partly checked domains, which have no `facts`."""
 
     @property
     def offered_rows(self) -> Sequence[Change]:
         """The rows that the author can tick and reword."""
-        changes = (row for one in self.choices for row in (*one.listed, *one.further))
-        return [*(row for one in self.mentions for row in one.rows), *changes]
+        changes = (row for rival in self.choices for row in (*rival.listed, *rival.further))
+        return [*(row for rival in self.mentions for row in rival.rows), *changes]
 
     @property
     def counts(self) -> Counter[ChangeKind]:
-        """How often the rivals did each thing."""
-        return sum((Counter(one.counts) for one in self.changes), Counter())
+        """The number of changes of each kind, over all rivals."""
+        return sum((Counter(rival.counts) for rival in self.changes), Counter())
 
 
 def read_competitor_report(
     connection: Connection, brief: Brief, *, is_over: bool | None = None
 ) -> CompetitorReport:
-    """Return a report. Raises: NotAllowedNow if it names a domain that its list lacks.
+    """Build the report for a brief. Raises: NotAllowedNow if a domain is not in the list.
 
-    `is_over` says whether the reader's date has passed the period; by default, the archive's.
+    `is_over` says whether the period has ended in the reader's time zone (default: the archive's).
     """
-    basis = read_standings(connection, brief)
+    base = read_standings(connection, brief)
     if is_over is None:
-        is_over = brief.period.last < archive_day(basis.made_at)
-    domains = [one.domain for one in basis.standings]
-    rivals = [one for one in domains if one != brief.client]
-    early_counts = _read_early_counts(connection, basis)
-    usual = read_brand_names(connection, {*domains, *basis.unchecked_names, *early_counts})
-    names = {domain: brief.edits.names.get(domain, name) for domain, name in usual.items()}
+        is_over = brief.period.last < archive_day(base.made_at)
+    domains = [entry.domain for entry in base.standings]
+    rivals = [domain for domain in domains if domain != brief.client]
+    early_counts = _read_early_counts(connection, base)
+    brand_names = read_brand_names(connection, {*domains, *base.unchecked_names, *early_counts})
+    names = {domain: brief.edits.names.get(domain, name) for domain, name in brand_names.items()}
     mentions = read_mention_rows(connection, brief, names)
-    every = read_changes(
+    all_changes = read_changes(
         connection,
         rivals,
         brief.period,
@@ -154,32 +161,32 @@ def read_competitor_report(
         with_payers=brief.listed_by is None,
         is_over=is_over,
     )
-    every = [brief.edits.promote(_with_unconfirmed_apart(one)) for one in every]
+    all_changes = [brief.edits.promote(_split_off_unconfirmed(rival)) for rival in all_changes]
     unconfirmed = (
-        set() if brief.ticked is None else unconfirmed_keys(every).difference(brief.ticked)
+        set() if brief.ticked is None else unconfirmed_keys(all_changes).difference(brief.ticked)
     )
-    left_out = unconfirmed.union(brief.unticked, _read_unseen_keys(connection, brief, every))
-    ticked = (without_unticked(one, left_out) for one in every)
-    told = [one for one in ticked if one.listed or one.more]
-    changes = with_mentions(told, mentions, brief.ticked or ())
+    left_out = unconfirmed.union(brief.unticked, _read_unseen_keys(connection, brief, all_changes))
+    ticked = (without_unticked(rival, left_out) for rival in all_changes)
+    reported = [rival for rival in ticked if rival.listed or rival.more]
+    changes = with_mentions(reported, mentions, brief.ticked or ())
     saved = read_shown_saved(connection, brief)
-    ads = read_ads_by_key(connection, {one.key for one in saved})
-    choices = [with_unticked_keys(one, brief.unticked) for one in every]
-    left_out |= keys_of_offers(every, brief.unticked)
+    ads = read_ads_by_key(connection, {ad.key for ad in saved})
+    choices = [with_unticked_keys(rival, brief.unticked) for rival in all_changes]
+    left_out |= keys_of_offers(all_changes, brief.unticked)
     featured = _read_ads_of_rows(connection, changes) if brief.is_concise else ()
-    facts = _read_facts(connection, basis, choices, left_out, featured=featured, is_over=is_over)
-    # The author of an earlier release's link has not seen these offers, and could not untick one.
-    shops = () if brief.ticked is None else read_shops_of_report(connection, basis)
+    facts = _read_facts(connection, base, choices, left_out, featured=featured, is_over=is_over)
+    # The author of a legacy link never saw the offer table, and could not untick its entries.
+    shops = () if brief.ticked is None else read_shops_of_report(connection, base)
     return CompetitorReport(
         brief=brief,
-        made_at=basis.made_at,
+        made_at=base.made_at,
         changes=changes,
-        faces={domain: one.ads[0] for domain, one in facts.items() if one.ads},
+        faces={domain: entry.ads[0] for domain, entry in facts.items() if entry.ads},
         brand_uses=read_brand_uses(connection, brief, brief.findings),
-        compared=_compare(connection, basis),
-        unchecked=basis.unchecked,
-        unchecked_names=basis.unchecked_names,
-        examples=[Example(ads[one.key], one.note) for one in saved if one.key in ads],
+        compared=_read_comparison(connection, base),
+        unchecked=base.unchecked,
+        unchecked_names=base.unchecked_names,
+        examples=[Example(ads[ad.key], ad.note) for ad in saved if ad.key in ads],
         is_unfinished=is_unfinished(connection, domains),
         choices=choices,
         names=names,
@@ -187,79 +194,94 @@ def read_competitor_report(
         left_out=left_out,
         facts=facts,
         repeats=read_repeats(
-            connection, [ad for one in facts.values() for ad in one.ads], brief.unticked
+            connection, [ad for entry in facts.values() for ad in entry.ads], brief.unticked
         ),
         shops=Unticked(left_out, choices).shorten_quotes(connection, shops),
-        more_shops=basis.listed - len(shops),
+        more_shops=base.listed - len(shops),
         early_counts=early_counts,
     )
 
 
-def _read_early_counts(connection: Connection, basis: Report) -> Mapping[DomainName, EarlyCount]:
-    """Return the counts whose days reach back into the period, or lie before it.
+def _read_early_counts(connection: Connection, base: Report) -> Mapping[DomainName, EarlyCount]:
+    """Return the provisional counts of partly checked domains, unless too late for the period.
 
-    A link of an earlier release gets none, since its author has seen no such count.
+    A legacy link gets none, since its author never saw them.
     """
-    brief = basis.brief
-    if brief.listed_by or not basis.unchecked:
+    brief = base.brief
+    if brief.listed_by or not base.unchecked:
         return {}
-    counts = read_early_counts(connection, [brief.client, *(brief.rivals or basis.unchecked_names)])
+    counts = read_early_counts(connection, [brief.client, *(brief.rivals or base.unchecked_names)])
     latest = brief.period.last + LAG
     return {domain: count for domain, count in counts.items() if count.day <= latest}
 
 
-def _read_unseen_keys(connection: Connection, brief: Brief, every: Sequence[Changes]) -> set[str]:
+def _read_unseen_keys(connection: Connection, brief: Brief, changes: Sequence[Changes]) -> set[str]:
     """Return the keys of the rows that were found only after a link had been created."""
     if brief.listed_by is None:
         return set()
-    rows = [row for own in every for row in (*own.listed, *own.further)]
-    values = {"ids": [one for row in rows for one in row.event_ids], "listed_by": brief.listed_by}
+    rows = [row for rival in changes for row in (*rival.listed, *rival.further)]
+    parameters = {
+        "ids": [event_id for row in rows for event_id in row.event_ids],
+        "listed_by": brief.listed_by,
+    }
     days = {"first": brief.period.first, "last": brief.period.last}
-    later = set(connection.scalars(_KNOWN_LATER, values | days))
-    return {row.key for row in rows if later.issuperset(row.event_ids)}
+    later_ids = set(connection.scalars(_SELECT_LATER_EVENTS, parameters | days))
+    return {row.key for row in rows if later_ids.issuperset(row.event_ids)}
 
 
-def _with_unconfirmed_apart(changes: Changes) -> Changes:
-    """Return a rival's changes, where an unconfirmed offer under an act is a row to be ticked."""
+def _split_off_unconfirmed(changes: Changes) -> Changes:
+    """Give each unconfirmed offer nested under an act its own row, so that it can be ticked."""
     rows = (*changes.listed, *changes.further)
-    apart = [replace(one, place=row.place) for row in rows for one in row.under if one.is_doubted]
-    return replace(changes, further=[*changes.further, *apart], more=changes.more + len(apart))
+    doubted = [
+        replace(child, place=row.place) for row in rows for child in row.under if child.is_doubted
+    ]
+    return replace(changes, further=[*changes.further, *doubted], more=changes.more + len(doubted))
 
 
 def _read_ads_of_rows(connection: Connection, changes: Sequence[Changes]) -> Sequence[StoredAd]:
-    """Return one ad for each listed launch, move and mention that has one to show."""
-    keys = [row.ad_key for own in changes for row in own.listed if row.sentence and row.ad_key]
+    """Return the example ad of each listed launch, offer change and mention that has one."""
+    keys = [row.ad_key for rival in changes for row in rival.listed if row.sentence and row.ad_key]
     ads = read_ads_by_key(connection, set(keys))
     return [ads[key] for key in keys if key in ads]
 
 
 def _read_facts(
     connection: Connection,
-    basis: Report,
-    rows: Sequence[Changes],
+    base: Report,
+    changes: Sequence[Changes],
     left_out: Collection[str],
     *,
     featured: Sequence[StoredAd],
     is_over: bool,
 ) -> Mapping[DomainName, Facts]:
-    brief = basis.brief
-    domains = [*(one.domain for one in basis.standings), *basis.unchecked_names]
-    found = read_facts(connection, domains, brief.period, brief.user_id, is_over=is_over)
-    ranked = sorted(found, key=lambda one: (one != brief.client, -(found[one].numbers.ads or 0)))
-    if not brief.with_acts:  # The author of an earlier release's link has seen no marks or ads.
-        return {one: replace(found[one], acts=()) for one in ranked}
-    if brief.listed_by:  # Nor has the author of such a link seen the acts of other accounts.
-        found = {one: replace(own, acts=without_payers(own.acts)) for one, own in found.items()}
-    unticked = Unticked(left_out, rows, [act for one in found.values() for act in one.acts])
+    """Return each domain's figures, chart markers and sample ads, minus what is left out."""
+    brief = base.brief
+    domains = [*(entry.domain for entry in base.standings), *base.unchecked_names]
+    by_domain = read_facts(connection, domains, brief.period, brief.user_id, is_over=is_over)
+    ranked = sorted(
+        by_domain,
+        key=lambda domain: (domain != brief.client, -(by_domain[domain].numbers.ads or 0)),
+    )
+    if not brief.with_acts:  # The author of this legacy link saw no chart markers or ads.
+        return {domain: replace(by_domain[domain], acts=()) for domain in ranked}
+    if brief.listed_by:  # No legacy link showed the acts of accounts other than a rival's own.
+        by_domain = {
+            domain: replace(entry, acts=without_payers(entry.acts))
+            for domain, entry in by_domain.items()
+        }
+    unticked = Unticked(
+        left_out, changes, [act for entry in by_domain.values() for act in entry.acts]
+    )
 
-    def is_marked(act: Event) -> bool:
+    def has_marker(act: Event) -> bool:
         is_unseen = brief.listed_by is not None and act.known_at > brief.listed_by
         return not (is_unseen or unticked.hides_act(act))
 
     facts = {
-        one: replace(found[one], acts=list(filter(is_marked, found[one].acts))) for one in ranked
+        domain: replace(by_domain[domain], acts=list(filter(has_marker, by_domain[domain].acts)))
+        for domain in ranked
     }
-    rivals = [one for one in domains if one != brief.client]
+    rivals = [domain for domain in domains if domain != brief.client]
     sift = partial(unticked.sift, connection)
     return with_newest_ads(
         connection,
@@ -273,16 +295,16 @@ def _read_facts(
     )
 
 
-def _compare(connection: Connection, basis: Report) -> Mapping[DomainName, Compared]:
-    period, domains = basis.brief.period, [one.domain for one in basis.standings]
+def _read_comparison(connection: Connection, base: Report) -> Mapping[DomainName, Compared]:
+    period, domains = base.brief.period, [entry.domain for entry in base.standings]
     trends = read_trends(connection, domains, period)
     before = read_trends(connection, domains, Period(period.first - DAY, period.first - DAY))
     compared = []
-    for one in basis.standings:
-        trend, checked = trends[one.domain], archive_day(one.checked_at)
-        growth = None if one.before is None else trend.active - before[one.domain].active
+    for entry in base.standings:
+        trend, checked_on = trends[entry.domain], archive_day(entry.checked_at)
+        growth = None if entry.before is None else trend.active - before[entry.domain].active
         compared.append(
-            Compared(one.domain, trend, growth, checked if checked < period.last else None)
+            Compared(entry.domain, trend, growth, checked_on if checked_on < period.last else None)
         )
-    compared.sort(key=lambda one: (-one.trend.active, one.domain.name))
-    return {one.domain: one for one in compared}
+    compared.sort(key=lambda entry: (-entry.trend.active, entry.domain.name))
+    return {entry.domain: entry for entry in compared}

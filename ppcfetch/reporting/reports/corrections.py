@@ -1,7 +1,11 @@
-"""Say what no longer holds in the stored page of a secret link, and take those claims out.
+"""Correct a shared report: remove the claims that we have withdrawn, and explain each removal.
+
+`links` calls `correct_page` whenever it opens a stored report. A claim is a statement such as "Elm
+cut a price", and its ground is the key that ties it to HTML elements, such as `event:12`. A fall is
+a cutback or stop in a rival's advertising.
 
 Names and quotations in a correction are copied from the page. So a correction uses the author's
-name for a rival, lacks hidden names, and cannot quote what the author has left out.
+name for a rival, omits hidden names, and cannot quote anything that the author left out.
 """
 
 from collections.abc import Mapping, Sequence
@@ -20,7 +24,7 @@ from ppcfetch.reporting.reports.withdrawals import BRAND_USE, MENTION, Losses, T
 from ppcfetch.tracking.phrases.moves import ENDINGS
 from ppcfetch.words import _, isolate
 
-_NOUNS: Mapping[str, str] = {
+_NOUN_BY_KIND: Mapping[str, str] = {
     Kind.ADS_LAUNCHED: _("launch"),
     Kind.FORMAT_NEW: _("launch"),
     Kind.ADS_RESUMED: _("return"),
@@ -36,7 +40,7 @@ _NOUNS: Mapping[str, str] = {
 
 
 class Correction(NamedTuple):
-    """What no longer holds, and the day on which we withdrew the claim."""
+    """The day on which we withdrew a claim, and the sentence that explains it to the reader."""
 
     day: date
     words: str
@@ -49,44 +53,45 @@ def correct_page(page: StoredPage, losses: Losses) -> tuple[StoredPage, Sequence
     body = page.read_body()
     drop_fallen(body, losses.removed)
     described = [
-        (claim, Correction(claim.withdrawn_on, words))
+        (claim, Correction(claim.withdrawn_on, sentence))
         for ground, claim in losses.claims.items()
-        if claim.withdrawn_on and (words := _describe(body, ground, claim))
+        if claim.withdrawn_on and (sentence := _describe_claim(body, ground, claim))
     ]
-    with_fall = {claim.domain for claim, _correction in described if claim.kind in FALLS}
+    # The correction of a stop or cutback already covers that domain's figures (FALL, IDLE).
+    domains_with_fall = {claim.domain for claim, _correction in described if claim.kind in FALLS}
     corrections = {
         correction
         for claim, correction in described
-        if not (claim.kind in {FALL, IDLE} and claim.domain in with_fall)
+        if not (claim.kind in {FALL, IDLE} and claim.domain in domains_with_fall)
     }
     (cut_clauses if has_clauses(body) else cut_claims)(body, losses.claims)
     return page.with_body(body), sorted(corrections)
 
 
-def _describe(body: HtmlElement, ground: str, claim: ToldClaim) -> str:
-    """Return the correction of a claim; nothing if the page does not make that claim."""
-    parts, about_domain = parts_resting_on(body, ground), parts_resting_on(body, claim.domain)
-    who = _name_in(parts if claim.kind == BRAND_USE else about_domain) or _("a rival")
+def _describe_claim(body: HtmlElement, ground: str, claim: ToldClaim) -> str:
+    """Return the sentence that corrects a claim, or "" if the page does not make that claim."""
+    elements, domain_elements = parts_resting_on(body, ground), parts_resting_on(body, claim.domain)
+    name = _find_name(elements if claim.kind == BRAND_USE else domain_elements) or _("a rival")
     if claim.kind in {*FALLS, FALL, IDLE}:
-        has_figures = any(part.find_class("tally") for part in about_domain)
-        is_told = bool(parts) and claim.kind in FALLS
-        return _describe_fall(claim, is_told=is_told, has_figures=has_figures).format(who)
-    if not parts:
+        has_figures = any(element.find_class("tally") for element in domain_elements)
+        has_row = bool(elements) and claim.kind in FALLS
+        return _describe_fall(claim, has_row=has_row, has_figures=has_figures).format(name)
+    if not elements:
         return ""
     if claim.kind == BRAND_USE:
-        return _("{} had not used your brand in its ads. We had misread a picture.").format(who)
+        return _("{} had not used your brand in its ads. We had misread a picture.").format(name)
     if claim.kind == MENTION:
-        words = _("{} had not said “{}”. We had misread the picture of its ad.")
-        return words.format(who, isolate(claim.phrase))
-    quotation = (find_quotation_in if has_clauses(body) else find_quoted)(parts, claim.phrase)
-    return _describe_event(claim, parts, who, quotation)
+        sentence = _("{} had not said “{}”. We had misread the picture of its ad.")
+        return sentence.format(name, isolate(claim.phrase))
+    quotation = (find_quotation_in if has_clauses(body) else find_quoted)(elements, claim.phrase)
+    return _describe_event(claim, elements, name, quotation)
 
 
-def _describe_fall(claim: ToldClaim, *, is_told: bool, has_figures: bool) -> str:
-    """Return a sentence with a place for the rival. A fall that was left out is not named."""
-    if not is_told:
-        words = _("Google listed more ads of {} later, so its figures here are too low.")
-        return words if has_figures else ""
+def _describe_fall(claim: ToldClaim, *, has_row: bool, has_figures: bool) -> str:
+    """Return a template with `{}` for the rival. Without a row, only figures are corrected."""
+    if not has_row:
+        sentence = _("Google listed more ads of {} later, so its figures here are too low.")
+        return sentence if has_figures else ""
     denial = (
         _("{} had not stopped.") if claim.kind == Kind.ADS_STOPPED else _("{} had not cut back.")
     )
@@ -98,30 +103,36 @@ def _describe_fall(claim: ToldClaim, *, is_told: bool, has_figures: bool) -> str
 
 
 def _describe_event(
-    claim: ToldClaim, parts: Sequence[HtmlElement], who: str, quotation: str
+    claim: ToldClaim, elements: Sequence[HtmlElement], name: str, quotation: str
 ) -> str:
-    """Return the correction of a move or an act. An offer without a row is only called an offer."""
-    noun = _NOUNS.get(claim.kind, _("change"))
-    is_only_in_table = all(part.xpath("ancestor::table") for part in parts)
+    """Return the correction of an event, such as a launch or a price cut.
+
+    If the event appears only in the offer table, the sentence speaks of an offer, not a change.
+    """
+    noun = _NOUN_BY_KIND.get(claim.kind, _("change"))
+    is_only_in_table = all(element.xpath("ancestor::table") for element in elements)
     if is_only_in_table and claim.kind in ENDINGS:
         return ""
     if is_only_in_table:
-        quotation = f"“{isolate(parts[0].xpath('string(.//bdi)'))}”"
+        quotation = f"“{isolate(elements[0].xpath('string(.//bdi)'))}”"
     if claim.is_backdated and quotation:
-        words = _("{who} had advertised {what} before this period. We found its older ads later.")
+        sentence = _(
+            "{who} had advertised {what} before this period. We found its older ads later."
+        )
     elif is_only_in_table:
-        words = _("We can no longer confirm this offer of {who}: {what}.")
+        sentence = _("We can no longer confirm this offer of {who}: {what}.")
     elif not claim.phrase:
-        words = _("We can no longer confirm the {noun} that we reported for {who}.")
+        sentence = _("We can no longer confirm the {noun} that we reported for {who}.")
     elif not quotation:
-        words = _("We can no longer confirm a change that we counted for {who}.")
+        sentence = _("We can no longer confirm a change that we counted for {who}.")
     elif claim.kind in ENDINGS:
-        words = _("We can no longer confirm that {who} stopped advertising {what}.")
+        sentence = _("We can no longer confirm that {who} stopped advertising {what}.")
     else:
-        words = _("We can no longer confirm the {noun} that we reported for {who}: {what}.")
-    return words.format(who=who, noun=noun, what=quotation)
+        sentence = _("We can no longer confirm the {noun} that we reported for {who}: {what}.")
+    return sentence.format(who=name, noun=noun, what=quotation)
 
 
-def _name_in(parts: Sequence[HtmlElement]) -> str:
-    names = (part.xpath("string(.//h3/bdi | th//bdi)") for part in parts)
+def _find_name(elements: Sequence[HtmlElement]) -> str:
+    """Return the first name in a heading or table header of the elements, or ""."""
+    names = (element.xpath("string(.//h3/bdi | th//bdi)") for element in elements)
     return isolate(next(filter(None, names), ""))

@@ -1,7 +1,8 @@
-"""What each shop offers at the end of a period: its prices, discounts, trials and perks.
+"""Read what each domain ("shop") offers at the end of a period, for reports and list overviews.
 
-The offers in most ads come first. Each is quoted in its ad's words, so nothing says that two shops
-sell the same product.
+Offers are grouped by benefit (price, discount, trial or perk), the most advertised first. Each is
+quoted from its ad, so nothing implies that two shops sell the same product. A topic is an offer's
+ID within its domain. A report's author can pin an offer to show it first, or untick it to omit it.
 """
 
 from collections import defaultdict
@@ -26,7 +27,7 @@ from ppcfetch.text.prices.benefits import Benefit as Benefit  # noqa: PLC0414 - 
 from ppcfetch.text.prices.benefits import measure_terms
 from ppcfetch.tracking.news.reading.selection import read_tracking_began
 
-_CHECKED = text("""
+_SELECT_CHECKED_DOMAINS = text("""
 SELECT domain, checked_at,
     ads = 0 OR EXISTS (SELECT FROM offer_runs WHERE domain = domains.domain) OR (
         EXISTS (SELECT FROM ad_versions WHERE domain = domains.domain)
@@ -36,40 +37,40 @@ FROM domains WHERE domain = ANY(CAST(:domains AS text[])) AND checked_at >= :sta
 """)
 
 
-_IN_REPORT = 3
-"""The most offers with one benefit that a report shows of a shop."""
-_CATALOGUE = 10
-"""Among more offers with one benefit, those in few ads are an arbitrary sample."""
-_FOUND = 12
-"""Offers that a search shows."""
+_MAX_PER_BENEFIT = 3
+"""A report shows at most this many offers per shop and benefit, besides pinned ones."""
+_CATALOGUE_THRESHOLD = 10
+"""Above this many offers of one benefit, the rarely advertised ones are an arbitrary sample."""
+_MAX_SEARCH_RESULTS = 12
 _ROW_KINDS = ("running", "wording_new", "wording_changed")
-"""In the keys of those rows of a report that quote a running offer."""
+"""The kinds of report row that can quote a running offer, as they appear in row keys."""
 
 
 @dataclass(frozen=True, slots=True)
 class CurrentOffer:
-    """An offer that a shop itself still makes."""
+    """An offer that the shop's own advertisers still make at the end of the period."""
 
     offer: Offer
     benefit: Benefit
     value: Decimal | None
     """None for a perk, a "3 for 2", or a phrase with several prices."""
     unit: str
-    """Of the value, such as `£`, `$/month`, `%` or `days`. Without a value, a name or nothing."""
+    """The value's unit, such as `£`, `$/month`, `%` or `days`. Without a value: a name, or
+    empty."""
     written: str
-    """The amount as the ad writes it, or nothing."""
+    """The amount as written in the ad; may be empty."""
     since: date | None
     is_inferred: bool
-    """Whether that day is before the domain's first check, and so only the first day of an ad."""
+    """Whether `since` predates the domain's first check, and so is only an ad's start date."""
     rank: int = 1
-    """Among the shop's offers with this benefit and unit. The best for the buyer is 1."""
+    """The rank among the shop's offers with this benefit and unit; 1 is best for the buyer."""
     pin: str = ""
     """The key under which a report's author has pinned it, perhaps with an earlier amount."""
     last_seen: date | None = None
     """Its last day, if its ads no longer run but it is too early to say that it has ended."""
 
     def key_among(self, unticked: Collection[str]) -> str:
-        """Return its name for a report's author: that of an unticked row about it, if any."""
+        """Return the offer's checkbox key, preferring a key under which it is already unticked."""
         offer = self.offer
         keys = keys_of_topics(offer.domain.name, (offer.topic, *offer.former_topics))
         return next((key for key in keys if key in unticked), keys[0])
@@ -87,28 +88,28 @@ class Shop:
     is_read: bool = False
     """Whether the words of any of its ads are known, or it has no ads."""
     offers: Sequence[CurrentOffer] = ()
-    """Pinned ones first, then those in most ads."""
+    """Pinned offers first, then by descending ad count."""
     doubted: int = 0
-    """Offers that are left out because their number may be misread."""
+    """How many offers are left out because OCR may have misread their amount."""
     counts: Mapping[Benefit, int] = field(default_factory=dict, hash=False)
-    """How many offers it has with each benefit, since a page reads only the first."""
+    """The total number of offers per benefit, since `offers` may hold only the first few."""
     has_other_offers: bool = False
     """Whether offers are left out because their accounts do not advertise for the owner."""
 
     def in_most_ads(self, benefit: Benefit, most: int) -> tuple[Sequence[CurrentOffer], int]:
-        """Return the pinned offers and those in most ads, and how many more there are."""
-        own = [one for one in self.offers if one.benefit == benefit]
-        most = max(most, sum(bool(one.pin) for one in own))
-        return own[:most], self.counts.get(benefit, len(own)) - len(own[:most])
+        """Return a benefit's pinned and most advertised offers, and the number omitted."""
+        offers = [entry for entry in self.offers if entry.benefit == benefit]
+        most = max(most, sum(bool(entry.pin) for entry in offers))
+        return offers[:most], self.counts.get(benefit, len(offers)) - len(offers[:most])
 
     def best(self, benefit: Benefit, most: int) -> tuple[Sequence[CurrentOffer], int]:
-        """Return the best offers for the buyer, and how many more there are. Units take turns."""
-        own = [one for one in self.offers if one.benefit == benefit]
+        """Return the best offers for the buyer, round-robin by unit, and the number omitted."""
+        offers = [entry for entry in self.offers if entry.benefit == benefit]
         sign = 1 if benefit == Benefit.PRICE else -1
-        own.sort(key=lambda one: (sign * (one.value or 0), one.offer.headline))
-        own.sort(key=lambda one: (one.rank, one.value is None, -one.offer.ads))
-        shown = sorted(own[:most], key=lambda one: (one.value is None, one.unit))
-        return shown, self.counts.get(benefit, len(own)) - len(shown)
+        offers.sort(key=lambda entry: (sign * (entry.value or 0), entry.offer.headline))
+        offers.sort(key=lambda entry: (entry.rank, entry.value is None, -entry.offer.ads))
+        shown = sorted(offers[:most], key=lambda entry: (entry.value is None, entry.unit))
+        return shown, self.counts.get(benefit, len(offers)) - len(shown)
 
 
 def keys_of_topics(domain: str, topics: Iterable[int]) -> list[str]:
@@ -119,12 +120,12 @@ def keys_of_topics(domain: str, topics: Iterable[int]) -> list[str]:
 def read_main_offers(
     selection: OfferSelection, domains: Sequence[DomainName], most: int
 ) -> Sequence[Shop]:
-    """Return a shop for each domain, with at most so many offers of each benefit."""
+    """Return a shop for each domain, with up to `most` offers of each benefit."""
     rows = selection.current(domains, most)
-    return _quote_shops(selection, domains, rows)
+    return _build_shops(selection, domains, rows)
 
 
-def _quote_shops(
+def _build_shops(
     selection: OfferSelection, domains: Sequence[DomainName], rows: Sequence[Row[Any]]
 ) -> Sequence[Shop]:
     offers = quote_offers(selection, [row for row in rows if not row.is_doubted], rows)
@@ -135,54 +136,65 @@ def _quote_shops(
 
 def read_shops_of_report(connection: Connection, basis: Report) -> Sequence[Shop]:
     """Return the client, the rivals with the most ads, and any other with a pinned offer."""
-    brief, checked = basis.brief, (one.domain for one in basis.standings)
-    every = [*dict.fromkeys([brief.client, *checked, *basis.unchecked_names])]
+    brief, checked = basis.brief, (entry.domain for entry in basis.standings)
+    all_domains = [*dict.fromkeys([brief.client, *checked, *basis.unchecked_names])]
     with_pins = set(map(domain_in, brief.edits.pins))
-    domains = [one for place, one in enumerate(every) if place <= RIVALS or one.name in with_pins]
+    domains = [
+        domain
+        for index, domain in enumerate(all_domains)
+        if index <= RIVALS or domain.name in with_pins
+    ]
     selection = OfferSelection(
         connection, domains, brief.period, brief.user_id, clients=[brief.client]
     )
-    # The author of an earlier release's link has seen the lowest prices, and could untick no other.
+    # Links from earlier releases keep the lowest prices: their authors could untick no others.
     select = selection.current if brief.with_acts else selection.best
     pins, rows = {}, {}
     for domain in domains:
         for key, row in sorted(select_pinned(selection, domain, brief.edits.pins).items()):
             pins[row.domain, row.topic], rows[row.domain, row.topic] = key, row
-    first = select(domains, _IN_REPORT)
-    rows |= {(row.domain, row.topic): row for row in (_main(first) if brief.is_concise else first)}
+    top_rows = select(domains, _MAX_PER_BENEFIT)
+    rows |= {
+        (row.domain, row.topic): row
+        for row in (_drop_rare_offers(top_rows) if brief.is_concise else top_rows)
+    }
     names = {**brief.edits.names, brief.client.name: brief.client_name}
     return [
         replace(
             shop,
             name=names.get(shop.domain.name) or shop.name,
             offers=tuple(
-                replace(one, pin=pins.get((shop.domain.name, one.offer.topic), ""))
-                for one in shop.offers
+                replace(current, pin=pins.get((shop.domain.name, current.offer.topic), ""))
+                for current in shop.offers
             ),
         )
-        for shop in _quote_shops(selection, domains, list(rows.values()))
+        for shop in _build_shops(selection, domains, list(rows.values()))
     ]
 
 
-def _main(rows: Sequence[Row[Any]]) -> list[Row[Any]]:
-    """Return current offers. Those of a catalogue need half as many ads as its first one."""
-    most = {(row.domain, row.benefit, row.is_doubted): row.ads for row in reversed(rows)}
+def _drop_rare_offers(rows: Sequence[Row[Any]]) -> list[Row[Any]]:
+    """In a large catalogue, keep only offers with at least half the ads of the top offer.
+
+    `rows` are sorted by descending ad count; `alike` counts the shop's offers with that benefit.
+    """
+    max_ads = {(row.domain, row.benefit, row.is_doubted): row.ads for row in reversed(rows)}
     return [
         row
         for row in rows
-        if row.alike <= _CATALOGUE or 2 * row.ads >= most[row.domain, row.benefit, row.is_doubted]
+        if row.alike <= _CATALOGUE_THRESHOLD
+        or 2 * row.ads >= max_ads[row.domain, row.benefit, row.is_doubted]
     ]
 
 
 def find_offers(
     connection: Connection, brief: Brief, domain: DomainName, words: str
 ) -> tuple[Sequence[CurrentOffer], int]:
-    """Return a shop's first current offers that have all these words, and how many more do."""
+    """Search a shop's current offers for all `words`. Return matches and the number omitted."""
     selection = OfferSelection(
         connection, [domain], brief.period, brief.user_id, clients=[brief.client]
     )
-    rows = selection.find(domain, words=words, most=_FOUND)
-    [shop] = _quote_shops(selection, [domain], rows)
+    rows = selection.find(domain, words=words, most=_MAX_SEARCH_RESULTS)
+    [shop] = _build_shops(selection, [domain], rows)
     return shop.offers, rows[0].found - len(rows) if rows else 0
 
 
@@ -194,43 +206,54 @@ def fill_shops(
     current: Iterable[Row[Any]] = (),
     offers: Iterable[Offer] = (),
 ) -> Sequence[Shop]:
-    """Return a shop for each domain, given the `current` rows of a selection and their offers."""
+    """Build each domain's shop from rows of `OfferSelection.current` and their loaded `offers`."""
     names = read_brand_names(connection, domains)
-    found = connection.execute(
-        _CHECKED, {"domains": list(map(str, domains)), "start": period.start}
+    checked_rows = connection.execute(
+        _SELECT_CHECKED_DOMAINS, {"domains": list(map(str, domains)), "start": period.start}
     )
-    checked, began = {row.domain: row for row in found}, read_tracking_began(connection, domains)
-    quoted, own = {(one.domain.name, one.topic): one for one in offers}, defaultdict(list)
+    checked, tracked_since = (
+        {row.domain: row for row in checked_rows},
+        read_tracking_began(connection, domains),
+    )
+    by_topic, rows_by_domain = (
+        {(offer.domain.name, offer.topic): offer for offer in offers},
+        defaultdict(list),
+    )
     for offer in current:
-        own[offer.domain].append(offer)
+        rows_by_domain[offer.domain].append(offer)
     shops = []
     for domain in domains:
         name = names[domain.name]
         if row := checked.get(domain.name):
             shop = Shop(
-                domain, name, archive_day(row.checked_at), began.get(row.domain), row.is_read
+                domain,
+                name,
+                archive_day(row.checked_at),
+                tracked_since.get(row.domain),
+                row.is_read,
             )
-            shops.append(_with_offers(shop, own[domain.name], quoted, period.last))
+            shops.append(_with_offers(shop, rows_by_domain[domain.name], by_topic, period.last))
         else:
             shops.append(Shop(domain, name))
     return shops
 
 
 def _with_offers(
-    shop: Shop, rows: Sequence[Row[Any]], quoted: Mapping[tuple[str, int], Offer], day: date
+    shop: Shop, rows: Sequence[Row[Any]], by_topic: Mapping[tuple[str, int], Offer], day: date
 ) -> Shop:
-    certain, current = [row for row in rows if not row.is_doubted], []
-    for row in certain:
-        if (offer := quoted.get((row.domain, row.topic))) and offer.run:
+    """Return the shop with its confirmed offers as of `day`, and with its offer counts."""
+    confirmed, current = [row for row in rows if not row.is_doubted], []
+    for row in confirmed:
+        if (offer := by_topic.get((row.domain, row.topic))) and offer.run:
             measure, since = measure_terms(offer.terms)[1:], offer.run.since
             is_inferred = (since or date.min) < (shop.tracked_since or date.max)
             benefit = Benefit(row.benefit)
-            one = CurrentOffer(offer, benefit, *measure, since, is_inferred, row.rank)
+            entry = CurrentOffer(offer, benefit, *measure, since, is_inferred, row.rank)
             has_paused = offer.last_day < min(day, shop.checked_on or day) - LAG
-            current.append(replace(one, last_seen=offer.last_day) if has_paused else one)
+            current.append(replace(entry, last_seen=offer.last_day) if has_paused else entry)
     return replace(
         shop,
         offers=tuple(current),
         doubted=sum({row.benefit: row.alike for row in rows if row.is_doubted}.values()),
-        counts={Benefit(row.benefit): row.alike for row in certain},
+        counts={Benefit(row.benefit): row.alike for row in confirmed},
     )

@@ -1,8 +1,8 @@
-"""The rules for saving a report's form: which draft a period has, and how two edits are merged.
+"""The rules for drafts of a client report: which draft a period uses, and how edits are merged.
 
-A form sends each field twice: as it was shown, and as it is now. Only the difference is saved, so a
-form that was left open undoes nothing. If the saved text has changed as well, the later edit wins
-and the text that it replaces is kept for the author to see.
+A form submits each field twice: as it was rendered, and as it is now. Only the difference is saved,
+so a stale browser tab undoes nothing. If the saved text has changed as well, the later edit wins
+and the overwritten text is kept for the author to see. `saved_form` does the storing.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -14,22 +14,22 @@ from ppcfetch.reporting.reports.period import Period
 from ppcfetch.reporting.reports.report import Brief
 
 MAX_DRAFTS = 50
-"""Of one person for one client of a list."""
+"""A user can keep this many drafts per client of a list."""
 MAX_REPLACED = 20
-"""Replaced texts that wait for one person and client."""
-_CARRIED_OVER = timedelta(days=4)
+"""At most this many overwritten texts are kept per user and client."""
+_MAX_CARRY_OVER_AGE = timedelta(days=4)
 
 Fields = Mapping[str, str]
-"""What a form says, by the names of its fields. An empty field is the same as a missing one."""
+"""A form's values by field name. An empty field is the same as a missing one."""
 SET_FIELDS = ("rival", "confirmed", "pinned")
-"""Checkboxes. The value of each is the ticked keys in order, with spaces between them."""
+"""The checkbox groups. Each value is the sorted, space-separated keys of the ticked boxes."""
 CLIENT_FIELDS = ("title", "sender", "client_name", "rival")
-"""The fields that last for the client, whatever the period."""
+"""The fields that are saved per client, and apply to every period."""
 
 
 @dataclass(frozen=True, slots=True)
 class Draft:
-    """The choices that hold only for the period of the report in which they were made."""
+    """The author's input that applies only to the report for one period."""
 
     period: Period
     comment: str
@@ -38,12 +38,12 @@ class Draft:
 
     @classmethod
     def of(cls, brief: Brief) -> "Draft":
-        """Return that part of a brief."""
+        """Extract the draft from a report's parameters."""
         return cls(brief.period, brief.comment, frozenset(brief.ticked or ()), brief.edits)
 
     @classmethod
     def of_fields(cls, period: Period, fields: Fields) -> "Draft":
-        """Return the draft in the fields of a form."""
+        """Build a draft from form fields; the inverse of `fields`."""
         edits = Edits(
             names=_with_prefix(fields, "name:"),
             pins=frozenset(fields.get("pinned", "").split()),
@@ -56,27 +56,30 @@ class Draft:
     @property
     def fields(self) -> Fields:
         """The draft as the fields of a form."""
-        own = {"comment": self.comment, "confirmed": joined(self.ticked)}
-        return without_empty(own) | edit_fields(self.edits)
+        basic_fields = {"comment": self.comment, "confirmed": joined(self.ticked)}
+        return without_empty(basic_fields) | edit_fields(self.edits)
 
 
 @dataclass(frozen=True, slots=True)
 class SavedDraft:
-    """A draft, and the archive's day of its last edit."""
+    """A draft, and the date of its last edit in the ad archive's time zone."""
 
     draft: Draft
     edited_on: date
 
     def carries_over_to(self, later: Period) -> bool:
-        """Return whether a period is what "the last 30 days" or "this month" has since become."""
-        own = self.draft.period
-        is_same_kind = (_is_30_days(own) and _is_30_days(later)) or (
-            own.first == later.first and _is_month_so_far(later)
+        """Return whether `later` is this draft's rolling period, moved on by a few days.
+
+        A draft for "this month" written on 10 May (1 to 10 May) still applies to 1 to 12 May.
+        """
+        period = self.draft.period
+        is_same_kind = (_is_30_days(period) and _is_30_days(later)) or (
+            period.first == later.first and _is_month_so_far(later)
         )
         return (
             is_same_kind
-            and is_moving(own, self.edited_on)
-            and own.last < later.last <= self.edited_on + _CARRIED_OVER
+            and is_moving(period, self.edited_on)
+            and period.last < later.last <= self.edited_on + _MAX_CARRY_OVER_AGE
         )
 
 
@@ -85,37 +88,42 @@ def is_moving(period: Period, today: date) -> bool:
     is_past_month = _is_whole_month(period) and period.last < today
     return (
         (_is_30_days(period) or _is_month_so_far(period))
-        and period.last >= today - _CARRIED_OVER
+        and period.last >= today - _MAX_CARRY_OVER_AGE
         and not is_past_month
     )
 
 
 def draft_for(period: Period, saved: Sequence[SavedDraft], today: date) -> Draft | None:
     """Return a period's own draft, or else the latest one that carries over to the period."""
-    found = [one for one in saved if one.draft.period == period]
-    if not found and is_moving(period, today):
-        found = [one for one in saved if one.carries_over_to(period)]
-    return max((one.draft for one in found), key=lambda one: one.period.last, default=None)
+    matches = [entry for entry in saved if entry.draft.period == period]
+    if not matches and is_moving(period, today):
+        matches = [entry for entry in saved if entry.carries_over_to(period)]
+    return max(
+        (entry.draft for entry in matches), key=lambda draft: draft.period.last, default=None
+    )
 
 
 def first_to_go(saved: Sequence[SavedDraft]) -> Draft:
-    """Return the draft that makes room for a new one. `saved` begins with the last edited.
+    """Return the draft to evict for a new one. `saved` is sorted by last edit, newest first.
 
-    That is the oldest one, unless a draft is empty or lives on in a later period.
+    Prefer a draft that is empty or was carried over to a later period; otherwise take the oldest.
     """
 
-    def is_spare(one: SavedDraft) -> bool:
-        lives_on = any(one.carries_over_to(other.draft.period) for other in saved)
-        return not one.draft.fields or (lives_on and not _is_whole_month(one.draft.period))
+    def is_redundant(entry: SavedDraft) -> bool:
+        has_successor = any(entry.carries_over_to(other.draft.period) for other in saved)
+        return not entry.draft.fields or (has_successor and not _is_whole_month(entry.draft.period))
 
-    return next(filter(is_spare, reversed(saved)), saved[-1]).draft
+    return next(filter(is_redundant, reversed(saved)), saved[-1]).draft
 
 
 def merge(saved: Fields, was: Fields, now: Fields) -> tuple[Fields, Fields]:
-    """Return the saved fields with a form's changes, and the unseen texts that those replace."""
+    """Three-way merge: apply the changes between `was` and `now` to the `saved` fields.
+
+    Return the merged fields, and the saved texts that were overwritten without having been shown.
+    """
     merged, replaced = dict(saved), {}
     for field in sorted({*was, *now}):
-        theirs, before, ours = (one.get(field, "") for one in (saved, was, now))
+        theirs, before, ours = (version.get(field, "") for version in (saved, was, now))
         if field in SET_FIELDS:
             old, new = set(before.split()), set(ours.split())
             merged[field] = joined(set(theirs.split()) - (old - new) | (new - old))
@@ -132,7 +140,7 @@ def is_text(field: str) -> bool:
 
 
 def is_preset(field: str) -> bool:
-    """Return whether a field lasts for the list, if one of the list's editors fills it in."""
+    """Return whether a field is saved for the whole domain list when a list editor sets it."""
     return field == "pinned" or field.startswith("name:")
 
 
@@ -146,7 +154,7 @@ def edit_fields(edits: Edits) -> dict[str, str]:
 
 
 def joined(keys: Iterable[str]) -> str:
-    """Return the value of one of `SET_FIELDS`."""
+    """Encode checkbox keys as the value of a field in `SET_FIELDS`."""
     return " ".join(sorted(set(keys)))
 
 

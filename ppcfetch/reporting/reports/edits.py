@@ -1,7 +1,9 @@
-"""What an author changes in a report: names of rivals, pinned offers, the lead and reworded rows.
+"""An author's edits to a client report: rivals' names, pinned offers, opening row and rewordings.
 
-Edits name rows and offers by their keys, and store no evidence. So a reworded row goes when the
-event behind it is withdrawn, and follows that event when it is folded or judged again.
+Edits refer to news rows and offers by key, and copy none of their data. So a reworded row
+disappears if its event is withdrawn, and follows the event if that is merged or re-evaluated.
+
+An operator can hide an advertiser's name. This module also redacts such names from authors' texts.
 """
 
 from collections import Counter
@@ -17,16 +19,17 @@ from ppcfetch.tracking.scope import entry_of
 from ppcfetch.words import _
 
 MAX_NAME, MAX_WORDING = 60, 400
-"""In characters."""
+"""The length limits of a rival's name and a reworded row, in characters."""
 MAX_PINS = 6
-"""Of one domain."""
+"""At most this many offers can be pinned per domain."""
 _MAX_REWORDED = 100
 
-_AWAIT_HIDING = text(
+_LOCK_HIDDEN_NAMES = text(
     "SELECT pg_advisory_xact_lock_shared(hashtextextended('ppcfetch.hidden names', 0))"
 )
 
-_WITHOUT_HIDDEN_NAMES = text(f"""
+# One row per text, with its redacted form. No rows if no hidden name concerns the list's domains.
+_REDACT_HIDDEN_NAMES = text(f"""
 SELECT typed, without_name(typed, pattern) AS shown
 FROM unnest(CAST(:texts AS text[])) AS typed, (
     SELECT string_agg(hidden_pattern(advertiser_id), '|') AS pattern
@@ -45,7 +48,7 @@ class Edits:
     """An author's changes to one report."""
 
     names: Mapping[str, str] = field(default_factory=dict, hash=False)
-    """What the report calls a rival, by domain."""
+    """The rivals' display names, by domain."""
     pins: frozenset[str] = frozenset()
     """The keys of the offers that come first in the table, such as `oak.example/running7`."""
     lead: str = ""
@@ -55,7 +58,7 @@ class Edits:
 
     def key_of(self, row: Change) -> str:
         """Return the key under which a row was reworded, or else its present key."""
-        return next((one for one in (row.key, *row.former_keys) if one in self.wordings), row.key)
+        return next((key for key in (row.key, *row.former_keys) if key in self.wordings), row.key)
 
     def wording_of(self, row: Change) -> str:
         """Return the author's sentence for a row, if there is one."""
@@ -66,7 +69,7 @@ class Edits:
         return bool(self.lead) and self.lead in (row.key, *row.former_keys)
 
     def of_domains(self, domains: Collection[str]) -> "Edits":
-        """Return only the edits that are about some domains."""
+        """Return the edits without the names, pins and rewordings of any other domains."""
         return Edits(
             {domain: name for domain, name in self.names.items() if domain in domains},
             frozenset(key for key in self.pins if domain_in(key) in domains),
@@ -75,21 +78,21 @@ class Edits:
         )
 
     def promote(self, changes: Changes) -> Changes:
-        """Return a rival's changes in which the lead and all reworded rows are listed."""
+        """Add a rival's collapsed or nested rows to its main rows if reworded or chosen as lead."""
         if not (self.lead or self.wordings):
             return changes
-        chosen = list(filter(self._is_edited, changes.further))
-        folded = (
-            replace(one, place=row.place)
+        promoted = list(filter(self._is_edited, changes.further))
+        nested = (
+            replace(child, place=row.place)
             for row in (*changes.listed, *changes.further)
-            for one in filter(self._is_edited, row.under)
-            if not one.is_doubted
+            for child in filter(self._is_edited, row.under)
+            if not child.is_doubted
         )
         return replace(
             changes,
-            listed=[*changes.listed, *chosen, *folded],
-            further=[one for one in changes.further if one not in chosen],
-            more=changes.more - len(chosen),
+            listed=[*changes.listed, *promoted, *nested],
+            further=[row for row in changes.further if row not in promoted],
+            more=changes.more - len(promoted),
         )
 
     def _is_edited(self, row: Change) -> bool:
@@ -97,53 +100,53 @@ class Edits:
 
 
 def domain_in(key: str) -> str:
-    """Return the domain in the key of a row or an offer."""
+    """Return the domain of a row or offer key: `oak.example/running7` gives `oak.example`."""
     return key.partition("/")[0]
 
 
 def parse_edits(typed: Edits) -> Edits:
     """Return edits with each text on one line, and without empty ones. Raises: NotAllowedNow."""
-    long_name = _("The name of {} has {{}} characters, but at most {{}} fit.")
-    long_row = _("A reworded row about {} has {{}} characters, but at most {{}} fit.")
-    wordings = _parse_texts(typed.wordings, MAX_WORDING, long_row)
+    name_error = _("The name of {} has {{}} characters, but at most {{}} fit.")
+    row_error = _("A reworded row about {} has {{}} characters, but at most {{}} fit.")
+    wordings = _parse_texts(typed.wordings, MAX_WORDING, row_error)
     if len(wordings) > _MAX_REWORDED:
         raise NotAllowedNow(_("At most {} rows can be reworded.").format(_MAX_REWORDED))
     require_few_pins(typed.pins, _("Pin at most {} offers of {}."))
-    return replace(typed, names=_parse_texts(typed.names, MAX_NAME, long_name), wordings=wordings)
+    return replace(typed, names=_parse_texts(typed.names, MAX_NAME, name_error), wordings=wordings)
 
 
 def require_few_pins(pins: Collection[str], refusal: str) -> None:
-    """Raise NotAllowedNow for a domain with too many pins. `refusal` gets limit and domain."""
+    """Raise NotAllowedNow with `refusal.format(limit, domain)` if a domain has too many pins."""
     for domain, count in Counter(map(domain_in, pins)).items():
         if count > MAX_PINS:
             raise NotAllowedNow(refusal.format(MAX_PINS, domain))
 
 
 def await_hiding(connection: Connection) -> None:
-    """Let a name be hidden only before or after this transaction, so that no text escapes."""
-    connection.execute(_AWAIT_HIDING)
+    """Block the hiding of names during this transaction, so that no new text escapes redaction."""
+    connection.execute(_LOCK_HIDDEN_NAMES)
 
 
 def without_hidden_names(connection: Connection, list_id: int, edits: Edits) -> Edits:
     """Return edits without the hidden name of anybody who advertises for a domain of the list."""
-    shown = read_shown(connection, list_id, [*edits.names.values(), *edits.wordings.values()])
+    redacted = read_shown(connection, list_id, [*edits.names.values(), *edits.wordings.values()])
     return replace(
         edits,
-        names={key: name for key, name in edits.names.items() if shown[name] == name},
-        wordings={key: shown[words] for key, words in edits.wordings.items()},
+        names={key: name for key, name in edits.names.items() if redacted[name] == name},
+        wordings={key: redacted[words] for key, words in edits.wordings.items()},
     )
 
 
 def read_shown(connection: Connection, list_id: int, typed: Collection[str]) -> Mapping[str, str]:
-    """Return each typed text without the hidden names of a list's advertisers."""
-    values = {"texts": list(typed), "list": list_id}
-    rows = connection.execute(_WITHOUT_HIDDEN_NAMES, values) if any(typed) else ()
-    return {one: one for one in typed} | {row.typed: row.shown for row in rows}
+    """Map each text to a copy with the hidden names of the list's advertisers redacted."""
+    parameters = {"texts": list(typed), "list": list_id}
+    rows = connection.execute(_REDACT_HIDDEN_NAMES, parameters) if any(typed) else ()
+    return {original: original for original in typed} | {row.typed: row.shown for row in rows}
 
 
-def _parse_texts(typed: Mapping[str, str], longest: int, refusal: str) -> dict[str, str]:
+def _parse_texts(texts: Mapping[str, str], max_length: int, error: str) -> dict[str, str]:
     return {
         key: line
-        for key, words in typed.items()
-        if (line := parse_line(words, longest, refusal.format(domain_in(key))))
+        for key, words in texts.items()
+        if (line := parse_line(words, max_length, error.format(domain_in(key))))
     }

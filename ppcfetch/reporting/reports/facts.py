@@ -1,4 +1,9 @@
-"""What can be said of every domain, with or without news: its running ads, and the newest ones."""
+"""Read a domain's basic figures ("facts") for a period: running ads, chart markers, sample ads.
+
+List pages, the inbox and client reports show these even for a domain without news. An act is a
+launch, stop or similar change in the number of ads (see `ppcfetch.activity`). `viewer` is the ID of
+the user whose verdicts apply, which say whether an advertiser belongs to a domain's owner.
+"""
 
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
@@ -27,9 +32,9 @@ from ppcfetch.tracking.news.reading.selection import (
 from ppcfetch.tracking.news.reading.takedowns import read_takedowns
 from ppcfetch.tracking.news.rows.ranking import group, is_minor
 
-_PAGE = 10
+_PAGE_SIZE = 10
 
-_COUNTS = text("""
+_SELECT_RUNNING_ADS = text("""
 SELECT domain, running_ads FROM domain_activity WHERE domain = ANY(CAST(:domains AS text[]))
 """)
 
@@ -52,21 +57,21 @@ class Facts:
     longest_id: str = ""
     """The creative ID of its longest-running ad, which only a report looks for."""
     unread_ads: Sequence[StoredAd] = ()
-    """A report's newest or longest-running ad, if only its format and its days are known."""
+    """The newest or longest-running ads for a report, if only their format and dates are known."""
 
     @cached_property
     def numbers(self) -> Comparison:
-        """The two numbers that are shown. Bars and order follow the first."""
+        """The ad counts of this period and the previous one. Bars and sorting use the former."""
         return compare(self.activity, self.period.first, self.period.last, is_over=self.is_over)
 
     @property
     def day(self) -> date:
-        """The day of `running_ads`: the period's last, or that of an earlier last check."""
+        """The day of `running_ads`: the period's end, or the last check if that was earlier."""
         return min(self.period.last, self.activity.checked_on)
 
     @property
     def running_ads(self) -> int | None:
-        """None beyond the archive's horizon, and where a removal has left the count unknown."""
+        """The ad count on `day`; None if too far back for the archive, or lost in a removal."""
         return self.activity.running_on(self.day)
 
     @property
@@ -76,7 +81,7 @@ class Facts:
 
     @property
     def change(self) -> Change | None:
-        """The change of the levels over the period, if it is known. Pages show `numbers`."""
+        """The change in the daily ad count over the period, if known. Pages show `numbers`."""
         if self.is_outdated or self.is_taken_down:
             return None
         return self.activity.change(self.period.first, self.period.last)
@@ -84,14 +89,14 @@ class Facts:
 
 @dataclass(frozen=True, slots=True)
 class _FactsPage:
-    """Some domains of a list: clients first, then the rivals with the most running ads."""
+    """One page of a list's domains: clients first, then the rivals with the most running ads."""
 
     domains: Sequence[DomainName]
     facts: Mapping[DomainName, Facts]
     page: int
     pages: int
     most: float
-    """The highest first number on any page, which gives the bars of all pages one scale."""
+    """The highest ad count on any page, so that the bars of all pages share one scale."""
 
 
 def read_facts_page(
@@ -103,16 +108,19 @@ def read_facts_page(
     page: int,
     is_over: bool = False,
 ) -> _FactsPage:
-    """Return a page of a list's facts, or the nearest page that there is."""
+    """Return one page of a list's facts. A page number out of range is clamped."""
     listed = [*roles.clients, *roles.rivals]
-    running = _read_first_numbers(connection, listed, period, is_over=is_over)
-    every = [*roles.clients, *sorted(roles.rivals, key=lambda one: -running.get(one.name, 0))]
-    pages = max(1, -(-len(every) // _PAGE))
+    ad_counts = _read_ad_counts(connection, listed, period, is_over=is_over)
+    ranked = [
+        *roles.clients,
+        *sorted(roles.rivals, key=lambda rival: -ad_counts.get(rival.name, 0)),
+    ]
+    pages = max(1, -(-len(ranked) // _PAGE_SIZE))
     page = min(max(1, page), pages)
-    domains = every[(page - 1) * _PAGE : page * _PAGE]
+    domains = ranked[(page - 1) * _PAGE_SIZE : page * _PAGE_SIZE]
     facts = read_facts(connection, domains, period, viewer, is_over=is_over)
     facts = with_newest_ads(connection, facts, domains, viewer, clients=roles.clients)
-    return _FactsPage(domains, facts, page, pages, max(running.values(), default=0))
+    return _FactsPage(domains, facts, page, pages, max(ad_counts.values(), default=0))
 
 
 def read_facts_of_busiest(
@@ -124,12 +132,14 @@ def read_facts_of_busiest(
     return with_newest_ads(connection, facts, busiest, viewer)
 
 
-def _read_first_numbers(
+def _read_ad_counts(
     connection: Connection, domains: Sequence[DomainName], period: Period, *, is_over: bool
 ) -> Mapping[str, float]:
-    """Return each domain's first number. Today's count needs no series of a whole year."""
+    """Return each domain's ad count. Only a past period needs the whole year's daily series."""
     if not is_over:
-        return dict(connection.execute(_COUNTS, {"domains": list(map(str, domains))}).all())
+        return dict(
+            connection.execute(_SELECT_RUNNING_ADS, {"domains": list(map(str, domains))}).all()
+        )
     return {
         domain: compare(activity, period.first, period.last, is_over=True).ads or 0
         for domain, activity in read_each_activity(connection, domains)
@@ -158,25 +168,31 @@ def read_facts(
     is_over: bool = False,
 ) -> Mapping[DomainName, Facts]:
     """Return the facts of those domains whose ads have been counted, in the given order."""
-    counted = read_activity(connection, domains)
-    acts = group(read_marks(connection, domains, period.last, viewer), lambda one: one.domain)
-    gone = {one.domain for one in read_takedowns(connection, domains) if one.day <= period.last}
+    activity = read_activity(connection, domains)
+    acts = group(read_marks(connection, domains, period.last, viewer), lambda act: act.domain)
+    taken_down = {
+        event.domain for event in read_takedowns(connection, domains) if event.day <= period.last
+    }
     return {
         domain: Facts(
-            counted[domain.name], period, acts.get(domain, ()), domain in gone, is_over=is_over
+            activity[domain.name],
+            period,
+            acts.get(domain, ()),
+            domain in taken_down,
+            is_over=is_over,
         )
         for domain in domains
-        if domain.name in counted
+        if domain.name in activity
     }
 
 
 def read_marks(
     connection: Connection, domains: Sequence[DomainName], last: date, viewer: int | None
 ) -> Sequence[Event]:
-    """Return the events that charts mark in the year up to a day."""
+    """Return the major acts in the year up to `last`, which charts show as markers."""
     span = Span(first_day=last - timedelta(days=HORIZON), last_day=last)
-    found = read_events(connection, domains, span, viewer, kinds=ACTS)
-    acts = [one for one in found if not is_minor(one)]
+    events = read_events(connection, domains, span, viewer, kinds=ACTS)
+    acts = [event for event in events if not is_minor(event)]
     return acts and with_details(connection, acts, ads=0)
 
 
@@ -191,37 +207,37 @@ def with_newest_ads(  # noqa: PLR0913 - its released arguments stay
     clients: Collection[DomainName] | None = None,
     with_longest: bool = False,
 ) -> Mapping[DomainName, Facts]:
-    """Add the newest distinct ads that some rivals ran in the period, without resellers' ads.
+    """Return `facts` with the newest distinct ads of each of `rivals`, excluding resellers' ads.
 
-    `sift` gets the candidates of all rivals, and returns those that may be shown.
-    `featured` ads come before the newest ones, also if they have ended.
-    `clients` are the domains where a newcomer needs a verdict; by default, the viewer's clients.
+    `sift` gets the candidates of all rivals, and returns the ads that may be shown.
+    `featured` ads come before the newest ones, even if they have ended.
+    At `clients` (default: the viewer's), a new advertiser's ads need a verdict to be shown.
     """
-    wanted = [one for one in facts if one in rivals and not facts[one].is_taken_down]
-    if not wanted:
+    domains = [domain for domain in facts if domain in rivals and not facts[domain].is_taken_down]
+    if not domains:
         return facts
-    period, result = facts[wanted[0]].period, dict(facts)
-    found = read_candidates(
-        connection, wanted, period, viewer, clients=clients, with_longest=with_longest
+    period, result = facts[domains[0]].period, dict(facts)
+    pools = read_candidates(
+        connection, domains, period, viewer, clients=clients, with_longest=with_longest
     )
-    candidates = (stored for own in found.values() for stored in (*own.newest, *own.lasting))
+    candidates = (stored for pool in pools.values() for stored in (*pool.newest, *pool.lasting))
     allowed = {(stored.domain, stored.ad.creative_id) for stored in sift([*featured, *candidates])}
-    for domain, own in found.items():
-        first, newest, lasting = (
+    for domain, pool in pools.items():
+        featured_ads, newest, lasting = (
             [stored for stored in ads if (domain, stored.ad.creative_id) in allowed]
-            for ads in (featured, own.newest, own.lasting)
+            for ads in (featured, pool.newest, pool.lasting)
         )
-        first = [
+        featured_ads = [
             stored
-            for stored in first
+            for stored in featured_ads
             if stored.domain == domain and (stored.ad.last_shown or period.start) >= period.start
         ]
-        cards = choose_cards(first, newest, lasting, facts[domain].day)
+        cards = choose_cards(featured_ads, newest, lasting, facts[domain].day)
         result[domain] = replace(
             facts[domain],
             ads=list(filter(has_face, cards)),
             unread_ads=[card for card in cards if not has_face(card)],
-            payers=own.payers,
-            longest_id=own.longest_id,
+            payers=pool.payers,
+            longest_id=pool.longest_id,
         )
     return result

@@ -1,16 +1,17 @@
-"""What the parts of a stored report rest on, and which of those grounds have fallen since.
+"""Track the facts that a stored report depends on, and find those that are no longer valid.
 
-A ground is stored as text:
+A *ground* is the key of one such fact, stored as text in the report's HTML:
 
-- `oak.example` holds while that domain has been in the list without a break.
-- `event:12` holds until that event is withdrawn, or claims less than the author read.
-- `use:AR01…` holds while that advertiser or domain counts as having used the client's brand.
-- `mention:oak.example/mention7` holds while an ad of that rival has those words.
-- `fall:oak.example` holds until a stop or cutback of that domain proves to be no fall at all.
+- `oak.example` is valid while that domain has been in the list without a break.
+- `event:12` is valid until that event is withdrawn, or claims less than the author read.
+- `use:AR01…` is valid while that advertiser or domain counts as having used the client's brand.
+- `mention:oak.example/mention7` is valid while an ad of that rival has the quoted text.
+- `fall:oak.example` is valid until a stop or cutback of that domain proves to be false.
 - `idle:oak.example/2026-09-22/2026-10-01` says that on the second day, no ad had been shown since
-  the first. It holds until an ad that was running on the second day is listed late.
+  the first. It is valid until the archive belatedly lists an ad that ran on the second day.
 
-`withdrawals` finds out why a ground has fallen, and so whether a link loses anything by that.
+`withdrawals` finds out why a ground is invalid, and so what the shared report loses. A move is an
+event that changes an offer or phrase, such as a price cut.
 """
 
 from collections.abc import Collection, Mapping
@@ -26,24 +27,24 @@ from ppcfetch.reporting.reports.report import Brief, read_named
 from ppcfetch.tracking.phrases.moves import SETTLED, Move, MoveKind
 
 FALL, IDLE = "fall", "idle"
-"""The kinds of the grounds of figures."""
+"""The kinds of ground that figures depend on."""
 
-_NEW_WORDS = frozenset({MoveKind.NEW_OFFER, MoveKind.NEW_AMOUNT, MoveKind.NEW_PHRASE})
+_NEW_TEXT_KINDS = frozenset({MoveKind.NEW_OFFER, MoveKind.NEW_AMOUNT, MoveKind.NEW_PHRASE})
 
-_EVENTS = text("""
+_SELECT_EVENTS = text("""
 SELECT id, is_withdrawn, is_doubted, move ->> 'kind' AS move FROM events
 WHERE id = ANY(CAST(:ids AS bigint[]))
 """)
 
 
 def grounds_of_row(domain: DomainName, row: Change) -> list[str]:
-    """Return what a row about a rival rests on."""
+    """Return the grounds that a row about a rival depends on."""
     mentions = [f"mention:{row.key}"] if is_mention(row) else []
-    return [domain.name, *mentions, *(f"event:{one}" for one in row.event_ids)]
+    return [domain.name, *mentions, *(f"event:{event_id}" for event_id in row.event_ids)]
 
 
 def read_told_moves(connection: Connection, grounds: Collection[str]) -> Mapping[str, str]:
-    """Return the kind of each confirmed move among some grounds, by the ID of its event."""
+    """Return the kind of each confirmed move among the grounds, by event ID, for a new link."""
     rows = _read_events(connection, grounds)
     return {str(row.id): row.move for row in rows if row.move and not row.is_doubted}
 
@@ -51,44 +52,48 @@ def read_told_moves(connection: Connection, grounds: Collection[str]) -> Mapping
 def read_fallen(
     connection: Connection, brief: Brief, grounds: Collection[str], told_moves: Mapping[str, str]
 ) -> set[str]:
-    """Return those grounds of a link that hold no longer."""
-    named = read_named(connection, brief)
-    holding = set(named)
+    """Return a link's invalidated grounds. `told_moves` was stored from `read_told_moves`."""
+    domains = read_named(connection, brief)
+    valid = set(domains)
     if uses := keys_of_kind("use", grounds):
-        holding |= {f"use:{one.target}" for one in read_brand_uses(connection, brief, uses)}
+        valid |= {f"use:{use.target}" for use in read_brand_uses(connection, brief, uses)}
     if keys_of_kind("mention", grounds):
-        mentions = read_mention_rows(connection, brief, dict.fromkeys(named, ""))
-        holding |= {f"mention:{row.key}" for rival in mentions for row in rival.rows}
+        mentions = read_mention_rows(connection, brief, dict.fromkeys(domains, ""))
+        valid |= {f"mention:{row.key}" for rival in mentions for row in rival.rows}
     events = _read_events(connection, grounds)
     withdrawn = {
         f"event:{event.id}"
         for event in events
         if not event_holds(event, told_moves.get(str(event.id)))
     }
-    ours = ("event:", f"{FALL}:", f"{IDLE}:")  # No person can remove these.
-    return withdrawn | {ground for ground in grounds if not ground.startswith(ours)} - holding
+    prefixes = ("event:", f"{FALL}:", f"{IDLE}:")  # No user can remove these kinds of ground.
+    return withdrawn | {ground for ground in grounds if not ground.startswith(prefixes)} - valid
 
 
 def keys_of_kind(kind: str, grounds: Collection[str]) -> list[str]:
     """Return what follows the colon in the grounds of one kind."""
-    return [one.removeprefix(f"{kind}:") for one in grounds if one.startswith(f"{kind}:")]
+    return [ground.removeprefix(f"{kind}:") for ground in grounds if ground.startswith(f"{kind}:")]
 
 
 def _read_events(connection: Connection, grounds: Collection[str]) -> list[Row[Any]]:
     return list(
-        connection.execute(_EVENTS, {"ids": list(map(int, keys_of_kind("event", grounds)))})
+        connection.execute(_SELECT_EVENTS, {"ids": list(map(int, keys_of_kind("event", grounds)))})
     )
 
 
 def event_holds(event: Row[Any], told: str | None) -> bool:
-    """Return whether a stored event still bears out the kind of move that a page has told.
+    """Return whether an event still supports the kind of move that a page reported (`told`).
 
     A new offer that proves to be a cut, or is merged with another as its variant, was still new.
     """
     if event.is_withdrawn or told is None:
         return not event.is_withdrawn
-    was, now = (Move(MoveKind(kind), 0, 0) for kind in (told, event.move))
-    if was.is_minor or (was.kind in _NEW_WORDS and now.kind is MoveKind.VARIANT):
+    reported, current = (Move(MoveKind(kind), 0, 0) for kind in (told, event.move))
+    if reported.is_minor or (reported.kind in _NEW_TEXT_KINDS and current.kind is MoveKind.VARIANT):
         return True
-    keeps_direction = was.level != 1 or now.kind in {was.kind, SETTLED.get(was.kind)}
-    return keeps_direction and not (event.is_doubted or now.is_minor)
+    # Only moves of claim level 1 state a direction, such as a cut or a rise.
+    keeps_direction = reported.level != 1 or current.kind in {
+        reported.kind,
+        SETTLED.get(reported.kind),
+    }
+    return keeps_direction and not (event.is_doubted or current.is_minor)

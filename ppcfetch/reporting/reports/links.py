@@ -1,12 +1,12 @@
-"""Secret links to reports.
+"""Create, open and revoke the secret links by which authors share client reports.
 
-PostgreSQL draws the secret and finds it by its hash, so it is in no statement that could be logged.
+PostgreSQL generates each secret, and queries use its hash, so the secret is in no statement that
+could be logged. It is stored unhashed, so that the author can copy the link again.
 
-It is also stored unhashed, so that the author can copy it again.
-
-A link stores the page that its author saw, which loses parts and gains only `corrections`. Links
-of earlier releases have only their choices, and are compiled at each visit. The database erases a
-hidden name from both kinds, in `hide_in_links`.
+A link stores the HTML that its author saw. That page can later lose parts, but gains only
+`corrections`. Legacy links, from earlier releases, store just the report's parameters (`Brief`) and
+are rebuilt on each visit. When an operator hides an advertiser's name, the SQL function
+`hide_in_links` erases it from both kinds.
 """
 
 import json
@@ -35,14 +35,14 @@ from ppcfetch.tracking.scope import listed_for, visible_to
 from ppcfetch.words import _
 
 MAX_LINKS = 200
-"""Of one person for one list."""
+"""A user can have this many links per domain list."""
 
-_LOCK = text(f"""
+_LOCK_CLIENT_ENTRY = text(f"""
 SELECT true FROM ({listed_for(":user")}) listed
 WHERE list_id = :list AND domain = :client FOR SHARE
 """)
 
-_CREATE = text(f"""
+_INSERT_LINK = text(f"""
 INSERT INTO reports (
     user_id, list_id, client, first_day, last_day, rivals, sender, comment, with_changes,
     title, notes, findings, client_name, unticked, ticked, with_acts, edits
@@ -68,23 +68,26 @@ WHERE picture = ANY(CAST(:pictures AS bytea[]))
     AND domain = ANY(CAST(:rivals AS text[]) || CAST(:client AS text))
 """)
 
-_HIDE = text("""
+_REDACT_HIDDEN_NAMES = text("""
 SELECT hide_in_links(advertiser_id, :id) FROM (SELECT DISTINCT advertiser_id FROM hidden_names) one
 """)
 
-_PAGE = text("""
+_SELECT_PAGE = text("""
 SELECT markup, texts, moves, style, ARRAY(
     SELECT hash FROM report_pictures JOIN pictures ON hash = picture WHERE report_id = :id
 ) AS pictures
 FROM report_pages WHERE report_id = :id
 """)
 
-_STYLE = text("SELECT css FROM report_styles WHERE hash = :hash")
+_SELECT_STYLE = text("SELECT css FROM report_styles WHERE hash = :hash")
 
-_OWN = text("SELECT * FROM reports WHERE user_id = :user AND list_id = :list ORDER BY id DESC")
+_SELECT_USER_LINKS = text(
+    "SELECT * FROM reports WHERE user_id = :user AND list_id = :list ORDER BY id DESC"
+)
 
-# Spares the form from opening every link. A report is read a moment before its link is created.
-_PERHAPS_CORRECTED = text("""
+# The user's links that may need a correction, so that the form need not open every link. The hour's
+# margin is there because a report is read shortly before its link is created.
+_SELECT_AFFECTED_LINKS = text("""
 SELECT reports.* FROM reports JOIN report_pages ON report_id = id
 WHERE user_id = :user AND list_id = :list AND (EXISTS (
     SELECT FROM regexp_matches(markup, 'idle:([^/]+)/([0-9-]+)', 'g') AS idle
@@ -103,13 +106,13 @@ WHERE user_id = :user AND list_id = :list AND (EXISTS (
 ))
 """)
 
-_FIND = text(f"""
+_SELECT_BY_HASH = text(f"""
 SELECT reports.* FROM reports JOIN users ON users.id = user_id AND disabled_at IS NULL
 WHERE sha256(decode(secret, 'escape')) = :hash
     AND list_id IN (SELECT id FROM ({visible_to("reports.user_id")}) seen)
 """)
 
-_REVOKE = text("DELETE FROM reports WHERE id = :id AND user_id = :user AND list_id = :list")
+_DELETE_LINK = text("DELETE FROM reports WHERE id = :id AND user_id = :user AND list_id = :list")
 
 
 @dataclass(frozen=True, slots=True)
@@ -123,22 +126,22 @@ class Link:
 
 @dataclass(frozen=True, slots=True)
 class _OpenedLink:
-    """A link's stored page, with what the page has lost since."""
+    """A link's stored page, with the removals and corrections since the link was created."""
 
     author: int
     page: StoredPage
     style: bytes
     """The hash of its stylesheet."""
     fallen: Collection[str]
-    """Those of its grounds that people have removed."""
+    """The keys of facts that users have since removed, such as a rival; see `grounds`."""
     pictures: Collection[bytes]
-    """Those that are still kept."""
+    """The hashes of the page's pictures that are still stored."""
     corrections: Sequence[Correction]
-    """Of the withdrawn claims, which `page` lacks already."""
+    """Notes on the claims that we have withdrawn, which are already removed from `page`."""
 
 
 class ReportLinks:
-    """The links of all people. Raises: DatabaseUnavailable from every method."""
+    """The store of report links. Raises: DatabaseUnavailable from every method."""
 
     def __init__(self, engine: Engine) -> None:
         self._engine = engine
@@ -146,10 +149,10 @@ class ReportLinks:
     def create(self, brief: Brief, page: StoredPage | None = None, css: str = "") -> None:
         """Store a new link, with its page and that page's stylesheet. Raises: NotAllowedNow.
 
-        Without a page, the link's report is compiled at each visit.
+        Without a page, the link's report is rebuilt on each visit.
         """
         edits = msgspec.json.encode(brief.edits, order="sorted").decode()
-        values = {
+        parameters = {
             **brief.values,
             "sender": brief.sender,
             "comment": brief.comment,
@@ -157,7 +160,7 @@ class ReportLinks:
             "acts": brief.with_acts,
             "edits": edits if brief.is_concise else None,
             "title": brief.title,
-            "notes": json.dumps({one.id: one.note for one in brief.saved}),
+            "notes": json.dumps({ad.id: ad.note for ad in brief.saved}),
             "findings": sorted(brief.findings),
             "client_name": brief.client_name,
             "unticked": sorted(brief.unticked),
@@ -168,81 +171,83 @@ class ReportLinks:
         with translated(), self._engine.begin() as connection:
             await_hiding(connection)
             count_alone(connection, brief.user_id)
-            if not connection.scalar(_LOCK, values):
+            if not connection.scalar(_LOCK_CLIENT_ENTRY, parameters):
                 raise not_listed(brief.client)
             require_rivals(connection, brief)
-            link_id = connection.scalar(_CREATE, values)
+            link_id = connection.scalar(_INSERT_LINK, parameters)
             if link_id is None:
                 sentence = _("You already have {} links for this list. Revoke one first.")
                 raise NotAllowedNow(sentence.format(MAX_LINKS))
             if page:
                 _add_page(connection, brief.values | {"id": link_id}, page, css)
-            connection.execute(_HIDE, {"id": link_id})
+            connection.execute(_REDACT_HIDDEN_NAMES, {"id": link_id})
 
     def without_hidden_names(self, brief: Brief) -> Brief:
-        """Return a brief whose title, comment and notes are as a link would store them."""
-        typed = [brief.title, brief.comment, brief.sender, brief.client_name]
-        typed += [one.note for one in brief.saved]
+        """Redact hidden advertiser names from a brief's texts, as storing a link would."""
+        texts = [brief.title, brief.comment, brief.sender, brief.client_name]
+        texts += [ad.note for ad in brief.saved]
         with translated(), self._engine.connect() as connection:
-            shown = read_shown(connection, brief.list_id, typed)
+            redacted = read_shown(connection, brief.list_id, texts)
         return replace(
             brief,
-            title=shown[brief.title],
-            comment=shown[brief.comment],
-            sender=shown[brief.sender],
-            client_name=shown[brief.client_name],
-            saved=[replace(one, note=shown[one.note]) for one in brief.saved],
+            title=redacted[brief.title],
+            comment=redacted[brief.comment],
+            sender=redacted[brief.sender],
+            client_name=redacted[brief.client_name],
+            saved=[replace(ad, note=redacted[ad.note]) for ad in brief.saved],
         )
 
     def of_list(self, list_id: int, user_id: int) -> Sequence[Link]:
-        """Return a person's own links for a list, newest first, without their saved ads."""
+        """Return a user's links for a list, newest first, without their saved ads."""
         with translated(), self._engine.connect() as connection:
-            rows = connection.execute(_OWN, {"list": list_id, "user": user_id})
-            return [Link(row.id, _brief(row), row.secret) for row in rows]
+            rows = connection.execute(_SELECT_USER_LINKS, {"list": list_id, "user": user_id})
+            return [Link(row.id, _brief_from_row(row), row.secret) for row in rows]
 
     def find(self, secret: str) -> Brief | None:
-        """Return what a link shows, None unless its author could open the report too."""
+        """Return a link's brief; None if the link is unknown or its author has lost access."""
         with translated(), self._engine.connect() as connection:
-            row = connection.execute(_FIND, {"hash": token_hash(secret)}).one_or_none()
+            row = connection.execute(_SELECT_BY_HASH, {"hash": token_hash(secret)}).one_or_none()
             if row is None:
                 return None
             saved = read_saved(connection, row.list_id, row.user_id) if row.notes else ()
-            ticked = [one for one in saved if str(one.id) in row.notes]
-            brief = _brief(row, [replace(one, note=row.notes[str(one.id)]) for one in ticked])
+            ticked = [ad for ad in saved if str(ad.id) in row.notes]
+            brief = _brief_from_row(row, [replace(ad, note=row.notes[str(ad.id)]) for ad in ticked])
             return replace(brief, edits=without_hidden_names(connection, row.list_id, brief.edits))
 
     def open(self, secret: str) -> _OpenedLink | None:
-        """Return a link's stored page. None if the link has none, or `find` would find no link."""
+        """Return a link's corrected page; None for a legacy link, or where `find` returns None."""
         with translated(), self._engine.connect() as connection:
-            row = connection.execute(_FIND, {"hash": token_hash(secret)}).one_or_none()
-            return _open(connection, row) if row else None
+            row = connection.execute(_SELECT_BY_HASH, {"hash": token_hash(secret)}).one_or_none()
+            return _open_link(connection, row) if row else None
 
     def corrections_in(self, list_id: int, user_id: int) -> Mapping[int, Sequence[Correction]]:
-        """Return the corrections of those of a person's links for a list that have any, by ID."""
+        """Return the corrections in a user's links for a list, by link ID, where there are any."""
         with translated(), self._engine.connect() as connection:
-            rows = connection.execute(_PERHAPS_CORRECTED, {"list": list_id, "user": user_id}).all()
-            opened = ((row.id, _open(connection, row)) for row in rows)
+            rows = connection.execute(
+                _SELECT_AFFECTED_LINKS, {"list": list_id, "user": user_id}
+            ).all()
+            opened = ((row.id, _open_link(connection, row)) for row in rows)
             return {key: link.corrections for key, link in opened if link and link.corrections}
 
     def find_style(self, digest: bytes) -> str | None:
         """Return the stylesheet of stored pages that has this hash."""
         with translated(), self._engine.connect() as connection:
-            css: str | None = connection.scalar(_STYLE, {"hash": digest})
+            css: str | None = connection.scalar(_SELECT_STYLE, {"hash": digest})
             return css
 
     def revoke(self, list_id: int, user_id: int, link_id: int) -> bool:
-        """Delete one of a person's links; return whether they had it."""
+        """Delete one of a user's links; return whether it existed."""
         with translated(), self._engine.begin() as connection:
-            values = {"id": link_id, "list": list_id, "user": user_id}
-            return bool(connection.execute(_REVOKE, values).rowcount)
+            parameters = {"id": link_id, "list": list_id, "user": user_id}
+            return bool(connection.execute(_DELETE_LINK, parameters).rowcount)
 
 
-def _open(connection: Connection, link: Row[Any]) -> _OpenedLink | None:
-    stored = connection.execute(_PAGE, {"id": link.id}).one_or_none()
+def _open_link(connection: Connection, link: Row[Any]) -> _OpenedLink | None:
+    stored = connection.execute(_SELECT_PAGE, {"id": link.id}).one_or_none()
     if stored is None:
         return None
     page = StoredPage(stored.markup, stored.texts)
-    losses = read_losses(connection, _brief(link), page, stored.moves)
+    losses = read_losses(connection, _brief_from_row(link), page, stored.moves)
     page, corrections = correct_page(page, losses)
     return _OpenedLink(
         link.user_id, page, stored.style, losses.removed, stored.pictures, corrections
@@ -252,7 +257,7 @@ def _open(connection: Connection, link: Row[Any]) -> _OpenedLink | None:
 def _add_page(
     connection: Connection, link: Mapping[str, object], page: StoredPage, css: str
 ) -> None:
-    values = {
+    parameters = {
         **link,
         "style": sha256(css.encode()).digest(),
         "css": css,
@@ -262,10 +267,10 @@ def _add_page(
         "pictures": list(page.pictures),
     }
     for statement in (_ADD_STYLE, _ADD_PAGE, _ADD_PICTURES):
-        connection.execute(statement, values)
+        connection.execute(statement, parameters)
 
 
-def _brief(row: Row[Any], saved: Sequence[SavedAd] = ()) -> Brief:
+def _brief_from_row(row: Row[Any], saved: Sequence[SavedAd] = ()) -> Brief:
     return Brief(
         user_id=row.user_id,
         list_id=row.list_id,

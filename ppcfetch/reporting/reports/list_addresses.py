@@ -1,4 +1,7 @@
-"""The secret addresses of a list as its owner sees them: who made each and when, never a secret."""
+"""Let a domain list's owner review and revoke the secret URLs that users have created for it.
+
+A URL ("address") opens a report or a CSV file. The owner sees who made it, but never its secret.
+"""
 
 from collections.abc import Sequence
 from enum import StrEnum
@@ -10,10 +13,10 @@ from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.tracking.lists.editing import log_edit, require_owner
 from ppcfetch.tracking.scope import editable_by
 
-_PAGE = 30
+_PAGE_SIZE = 30
 
-# The key is the ID of a report, or of the person who made a CSV address.
-_READ = text(f"""
+# `key` is the ID of a report, or of the user who created a CSV URL.
+_SELECT_LINKS = text(f"""
 SELECT kind, key, email AS author, made.created_at, client FROM (
     SELECT 'report' AS kind, id AS key, user_id, created_at, client
     FROM reports WHERE list_id = :list
@@ -26,13 +29,13 @@ ORDER BY made.created_at DESC NULLS LAST, kind, key
 
 
 class AddressKind(StrEnum):
-    """What a secret address opens."""
+    """What a secret URL opens."""
 
     REPORT = "report"
     CSV = "csv"
 
 
-_REVOKE = {
+_DELETE_BY_KIND = {
     AddressKind.REPORT: text("""
         DELETE FROM reports WHERE list_id = :list AND id = CAST(:key AS numeric) RETURNING user_id
     """),
@@ -50,27 +53,27 @@ class _Page(NamedTuple):
 
 
 class ListAddresses:
-    """Report links and CSV addresses together. Raises: DatabaseUnavailable from every method."""
+    """The report and CSV URLs of lists. Raises: DatabaseUnavailable from every method."""
 
     def __init__(self, engine: Engine) -> None:
         self._engine = engine
 
     def page(self, list_id: int, user_id: int, number: int) -> _Page:
-        """Return a page of a list's addresses, newest first. Only the list's owner gets any."""
+        """Return a page of a list's URLs, newest first. Only the list's owner gets any."""
         with translated(), self._engine.connect() as connection:
-            rows = connection.execute(_READ, {"list": list_id, "owner": user_id}).all()
-        pages = -(-len(rows) // _PAGE)
+            rows = connection.execute(_SELECT_LINKS, {"list": list_id, "owner": user_id}).all()
+        pages = -(-len(rows) // _PAGE_SIZE)
         number = max(min(number, pages), 1)
-        return _Page(rows[(number - 1) * _PAGE : number * _PAGE], number, pages)
+        return _Page(rows[(number - 1) * _PAGE_SIZE : number * _PAGE_SIZE], number, pages)
 
     def revoke(self, list_id: int, user_id: int, kind: AddressKind, key: int) -> bool:
-        """Delete an address of an own list; return whether it existed.
+        """Delete a URL of a list that the user owns; return whether it existed.
 
         Raises: NotFound, NotAllowedNow.
         """
         with translated(), self._engine.begin() as connection:
             require_owner(connection, list_id, user_id)
-            author = connection.scalar(_REVOKE[kind], {"list": list_id, "key": key})
+            author = connection.scalar(_DELETE_BY_KIND[kind], {"list": list_id, "key": key})
             if author is not None:
                 log_edit(connection, list_id, user_id, f"revoked a {kind} address of user {author}")
         return author is not None

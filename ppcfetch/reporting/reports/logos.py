@@ -1,4 +1,4 @@
-"""The logo on a person's client reports."""
+"""Store the logo on each user's client reports. `web.reports` serves it at a secret URL."""
 
 from uuid import UUID
 
@@ -19,46 +19,46 @@ LOGO_RULE = _(
     "A logo is a PNG, JPEG, GIF or WebP file of up to {} MiB and {} megapixels (WebP: {})."
 ).format(MAX_LOGO_BYTES // 2**20, MAX_LOGO_PIXELS // 10**6, MAX_WEBP_PIXELS // 10**6)
 
-_STORE = text("""
+_UPSERT_LOGO = text("""
 INSERT INTO logos (user_id, body) VALUES (:user, :body)
 ON CONFLICT (user_id) DO UPDATE SET body = excluded.body, secret = DEFAULT, uploaded_at = DEFAULT
 """)
-_REMOVE = text("DELETE FROM logos WHERE user_id = :user")
-_OWN = text("SELECT secret FROM logos WHERE user_id = :user")
-_FIND = text("""
+_DELETE_LOGO = text("DELETE FROM logos WHERE user_id = :user")
+_SELECT_SECRET = text("SELECT secret FROM logos WHERE user_id = :user")
+_SELECT_LOGO = text("""
 SELECT body FROM logos JOIN users ON users.id = user_id AND disabled_at IS NULL
 WHERE secret = :secret
 """)
 
 
 class Logos:
-    """The logos of all people. Raises: DatabaseUnavailable from every method."""
+    """The store of users' logos. Raises: DatabaseUnavailable from every method."""
 
     def __init__(self, engine: Engine) -> None:
         self._engine = engine
 
     def replace(self, user_id: int, file: bytes) -> str | None:
-        """Store what an uploaded file shows, and return any advice. Raises: NotAllowedNow."""
+        """Store an upload as the user's logo; return any warning. Raises: NotAllowedNow."""
         logo = _encode(file)
         with translated(), self._engine.begin() as connection:
-            connection.execute(_STORE, {"user": user_id, "body": logo.body})
+            connection.execute(_UPSERT_LOGO, {"user": user_id, "body": logo.body})
         return logo.advice or None
 
     def remove(self, user_id: int) -> None:
-        """Delete a person's logo, if they have one."""
+        """Delete a user's logo, if they have one."""
         with translated(), self._engine.begin() as connection:
-            connection.execute(_REMOVE, {"user": user_id})
+            connection.execute(_DELETE_LOGO, {"user": user_id})
 
     def secret_of(self, user_id: int) -> UUID | None:
-        """Return the secret in the address of a person's logo, if they have one."""
+        """Return the secret in the URL of a user's logo, if they have one."""
         with translated(), self._engine.connect() as connection:
-            secret: UUID | None = connection.scalar(_OWN, {"user": user_id})
+            secret: UUID | None = connection.scalar(_SELECT_SECRET, {"user": user_id})
         return secret
 
     def find(self, secret: UUID) -> bytes | None:
         """Return a logo as WebP; None if it is gone, or while its account is disabled."""
         with translated(), self._engine.connect() as connection:
-            body: bytes | None = connection.scalar(_FIND, {"secret": secret})
+            body: bytes | None = connection.scalar(_SELECT_LOGO, {"secret": secret})
         return body
 
 
@@ -70,6 +70,6 @@ def _encode(file: bytes) -> LogoPicture:
         raise NotAllowedNow(f"{_('That is too large.')} {LOGO_RULE}")
     try:
         return make_logo(file)
-    except PreviewUnreadable as refusal:
+    except PreviewUnreadable as error:
         sentence = _("This file cannot be your logo. {} {}")
-        raise NotAllowedNow(sentence.format(refusal, LOGO_RULE)) from None
+        raise NotAllowedNow(sentence.format(error, LOGO_RULE)) from None

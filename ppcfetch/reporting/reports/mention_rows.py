@@ -1,7 +1,8 @@
-"""The ads in which a rival names the client, as rows that a report has only once they are ticked.
+"""Build the report rows for mentions: ads in which a rival names the client.
 
-Each quotation has its own box, because a client called Next is in "Cheaper Than Next" and in
-"Next Day Delivery" alike. A link therefore never shows words that its author has not seen.
+A report includes such a row only if its author ticks it. Each quotation has its own checkbox,
+because a client called Next matches both "Cheaper Than Next" and "Next Day Delivery". A shared link
+therefore never shows text that its author has not seen.
 """
 
 from collections import defaultdict
@@ -20,15 +21,15 @@ from ppcfetch.tracking.news.reading.selection import Span
 from ppcfetch.tracking.news.words.line import fill_in
 from ppcfetch.words import _, isolate, plain
 
-_PLACE = -1
-"""Before all changes."""
-_OFFERED = 20
-"""Quotations of one rival that have a box, besides the ticked ones."""
+_MENTION_RANK = -1
+"""Mentions sort before all other rows, and are recognised by this rank."""
+_MAX_ROWS = 20
+"""The form offers this many quotations per rival, plus any that are already ticked."""
 
 
 @dataclass(frozen=True, slots=True)
 class MentionRows:
-    """The quotations of one rival, those in most ads first."""
+    """One rival's quotations, by descending ad count. `more` counts the omitted ones."""
 
     domain: DomainName
     rows: Sequence[Change]
@@ -38,65 +39,69 @@ class MentionRows:
 def read_mentions_of_client(connection: Connection, brief: Brief) -> Sequence[Mention]:
     """Return each quotation in which any rival of the list named the client in the period."""
     span = Span(first_day=brief.period.first, last_day=brief.period.last)
-    found = read_mentions(connection, brief.user_id, span, brief.list_id, by_quote=True)
-    return sorted((one for one in found if one.client == brief.client), key=lambda one: -one.ads)
+    mentions = read_mentions(connection, brief.user_id, span, brief.list_id, by_quote=True)
+    return sorted(
+        (mention for mention in mentions if mention.client == brief.client),
+        key=lambda mention: -mention.ads,
+    )
 
 
 def read_mention_rows(
     connection: Connection, brief: Brief, names: Mapping[str, str]
 ) -> Sequence[MentionRows]:
-    """Return the rows of those rivals that have one of the report's `names`."""
-    found, offered = defaultdict(list), []
-    for one in read_mentions_of_client(connection, brief):
-        if one.rival.name in names:
-            found[one.rival].append(one)
-    for rival, own in found.items():
-        rows = [_row(one, names[rival.name]) for one in own]
-        rows = list({one.key: one for one in reversed(rows)}.values())[::-1]  # equal excerpts
-        rows[_OFFERED:] = [one for one in rows[_OFFERED:] if one.key in (brief.ticked or ())]
-        offered.append(MentionRows(rival, rows, len(own) - len(rows)))
-    return offered
+    """Return the mention rows of each rival in `names`, which maps domains to display names."""
+    by_rival, result = defaultdict(list), []
+    for mention in read_mentions_of_client(connection, brief):
+        if mention.rival.name in names:
+            by_rival[mention.rival].append(mention)
+    for rival, mentions in by_rival.items():
+        rows = [_build_row(mention, names[rival.name]) for mention in mentions]
+        # Keep only the first row of each excerpt.
+        rows = list({row.key: row for row in reversed(rows)}.values())[::-1]
+        rows[_MAX_ROWS:] = [row for row in rows[_MAX_ROWS:] if row.key in (brief.ticked or ())]
+        result.append(MentionRows(rival, rows, len(mentions) - len(rows)))
+    return result
 
 
 def with_mentions(
     changes: Sequence[Changes], mentions: Sequence[MentionRows], ticked: Collection[str]
 ) -> Sequence[Changes]:
     """Return the rivals' changes with the ticked mentions before all other rows."""
-    others, first = {one.domain: one for one in changes}, []
+    others, mentioning = {rival.domain: rival for rival in changes}, []
     for rival in mentions:
-        if rows := [one for one in rival.rows if one.key in ticked]:
-            own = others.pop(rival.domain, Changes(rival.domain, (), {}, 0))
-            first.append(replace(own, listed=[*rows, *own.listed]))
-    return [*first, *others.values()]
+        if rows := [row for row in rival.rows if row.key in ticked]:
+            rival_changes = others.pop(rival.domain, Changes(rival.domain, (), {}, 0))
+            mentioning.append(replace(rival_changes, listed=[*rows, *rival_changes.listed]))
+    return [*mentioning, *others.values()]
 
 
 def is_mention(row: Change) -> bool:
     """Return whether a row quotes an ad that names the client."""
-    return row.place == _PLACE
+    return row.place == _MENTION_RANK
 
 
 def find_quotation(key: str, texts: Sequence[str]) -> str:
-    """Return the words of the row with a key from the texts of a page; nothing once they differ."""
+    """Return the quotation in a stored page's `texts` whose checksum matches a row key, or ""."""
     quoted = (plain(words[1:-1], len(words)) for words in texts if words.startswith("“"))
-    return next((said for said in quoted if _key(key.partition("/")[0], said) == key), "")
+    return next((quote for quote in quoted if _row_key(key.partition("/")[0], quote) == key), "")
 
 
-def _key(rival: str, said: str) -> str:
-    return f"{rival}/mention{crc32(said.encode())}"
+def _row_key(rival: str, quote: str) -> str:
+    return f"{rival}/mention{crc32(quote.encode())}"
 
 
-def _row(mention: Mention, name: str) -> Change:
-    said = mention.quote.text
+def _build_row(mention: Mention, name: str) -> Change:
+    quote = mention.quote.text
     sentence = _("{who} named you in {ads}: {what}")
-    line = fill_in(sentence, f"“{isolate(said)}”", who=name, ads=count_ads(mention.ads))
+    line = fill_in(sentence, f"“{isolate(quote)}”", who=name, ads=count_ads(mention.ads))
     return Change(
         ChangeKind.OTHER,
-        said,
+        quote,
         mention.since,
         ad_key=(mention.rival.name, mention.advertiser_id, mention.quote.creative_id),
-        key=_key(mention.rival.name, said),
+        key=_row_key(mention.rival.name, quote),
         note=_("read from a picture") if mention.quote.from_picture else "",
         sentence=f"{line.sentence}.",
-        place=_PLACE,
+        place=_MENTION_RANK,
         line=replace(line, is_sentence=True),
     )

@@ -1,4 +1,4 @@
-"""Secret addresses at which a spreadsheet loads the offers of a list. Each editor has their own."""
+"""Secret URLs from which a spreadsheet loads a domain list's offers as CSV, one URL per editor."""
 
 from sqlalchemy import Engine, text
 
@@ -7,12 +7,12 @@ from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.tracking.lists.editing import log_edit, require_editor
 from ppcfetch.tracking.scope import editable_by
 
-_CREATE = text("INSERT INTO offer_links (list_id, user_id) VALUES (:list, :user)")
-_REVOKE = text("DELETE FROM offer_links WHERE list_id = :list AND user_id = :user")
-_OWN = text("SELECT secret FROM offer_links WHERE list_id = :list AND user_id = :user")
+_INSERT_LINK = text("INSERT INTO offer_links (list_id, user_id) VALUES (:list, :user)")
+_DELETE_LINK = text("DELETE FROM offer_links WHERE list_id = :list AND user_id = :user")
+_SELECT_SECRET = text("SELECT secret FROM offer_links WHERE list_id = :list AND user_id = :user")
 
-# By its hash, so that the secret is in no statement that could be logged.
-_FIND = text(f"""
+# Query by hash, so that the secret is in no statement that could be logged.
+_SELECT_BY_HASH = text(f"""
 SELECT list_id, user_id FROM offer_links JOIN users ON users.id = user_id AND disabled_at IS NULL
 WHERE sha256(decode(secret, 'escape')) = :hash
     AND list_id IN (SELECT id FROM ({editable_by("offer_links.user_id")}) edited)
@@ -20,29 +20,31 @@ WHERE sha256(decode(secret, 'escape')) = :hash
 
 
 class OfferLinks:
-    """The addresses of all people. Raises: DatabaseUnavailable from every method."""
+    """The store of CSV URLs. Raises: DatabaseUnavailable from every method."""
 
     def __init__(self, engine: Engine) -> None:
         self._engine = engine
 
     def replace(self, list_id: int, user_id: int, *, is_wanted: bool) -> None:
-        """End a person's address, and perhaps make a new one. Raises: NotFound, NotAllowedNow."""
-        values = {"list": list_id, "user": user_id}
+        """Revoke a user's URL; create another if `is_wanted`. Raises: NotFound, NotAllowedNow."""
+        parameters = {"list": list_id, "user": user_id}
         with translated(), self._engine.begin() as connection:
             require_editor(connection, list_id, user_id)
-            connection.execute(_REVOKE, values)
+            connection.execute(_DELETE_LINK, parameters)
             if is_wanted:
-                connection.execute(_CREATE, values)
+                connection.execute(_INSERT_LINK, parameters)
                 log_edit(connection, list_id, user_id, "made a CSV address")
 
     def secret_of(self, list_id: int, user_id: int) -> str | None:
-        """Return the secret in a person's address for a list, if they have one."""
+        """Return the secret in a user's URL for a list, if they have one."""
         with translated(), self._engine.connect() as connection:
-            secret: str | None = connection.scalar(_OWN, {"list": list_id, "user": user_id})
+            secret: str | None = connection.scalar(
+                _SELECT_SECRET, {"list": list_id, "user": user_id}
+            )
         return secret
 
     def find(self, secret: str) -> tuple[int, int] | None:
-        """Return the list and the person of an address; None unless they still edit the list."""
+        """Return a secret's (list ID, user ID); None unless that user can still edit the list."""
         with translated(), self._engine.connect() as connection:
-            row = connection.execute(_FIND, {"hash": token_hash(secret)}).one_or_none()
+            row = connection.execute(_SELECT_BY_HASH, {"hash": token_hash(secret)}).one_or_none()
         return None if row is None else (row.list_id, row.user_id)

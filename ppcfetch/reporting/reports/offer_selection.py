@@ -1,10 +1,12 @@
-"""Select, count, rank and cut the stored runs of offers, for a period and a viewer.
+"""Query the offers that domains ("shops") advertised in a period; `offers` then loads their text.
 
-An offer of a domain gets one row. That is its latest run in the period, by one of the owner's
-accounts if any has one. Only the rows that are returned look up their ads and their move.
+A topic is an offer's ID, a run is a range of days on which an advertiser showed the offer, and a
+move is a change such as a price cut. A benefit is a price, discount, trial or perk. Each offer gets
+one row: its latest run in the period, preferably by an account of the domain's owner. Ads and moves
+are looked up only for the rows returned.
 
-Most of a retailer's runs are steady: nothing about them has changed in the period. Those are only
-counted and sorted by their stored columns, so that a page costs little more than what has changed.
+Most of a retailer's runs are *steady*: nothing about them changed in the period. They are only
+counted and sorted by stored columns, so a page's cost depends mainly on what changed.
 """
 
 import re
@@ -22,9 +24,9 @@ from ppcfetch.reporting.reports.period import DAY, Period
 from ppcfetch.tracking.news.reading.shown_payers import read_payers_of_period
 from ppcfetch.verdicts.store import read_said
 
-# The accounts that the evidence may prove to be the owner's. A marketplace has thousands of payers,
-# and the evidence on those that its summary calls strangers need not be read again.
-_PAYERS = planned_once("""
+# The advertisers that may belong to each domain's owner. A marketplace has thousands, so those that
+# its summary already lists as third parties (`strangers`) are not evaluated again.
+_SELECT_OWNER_CANDIDATES = planned_once("""
 SELECT name, advertiser_id FROM unnest(CAST(:domains AS text[])) AS name
 CROSS JOIN LATERAL (
     SELECT DISTINCT advertiser_id FROM offer_runs
@@ -38,7 +40,8 @@ CROSS JOIN LATERAL (
 ) paying
 """)
 
-_SHOPS = f"""
+# One row per domain checked since the period began. The fragments below use its columns.
+_SHOPS_SQL = f"""
 SELECT name, string_to_array(accounts, ' ') AS owners, checked_on, removed_on,
     (SELECT all_read_on FROM phrase_rules WHERE domain = name),
     CASE WHEN removed_on IS NULL THEN least(CAST(:steady_by AS date), checked_on)
@@ -54,14 +57,14 @@ WHERE checked_on >= :first
 """
 
 # `IS true` keeps the planner from searching a whole index for the advertiser.
-_STEADY_RUNS = """
+_STEADY_SQL = """
 SELECT *, advertiser_id = ANY(owners) IS true AS is_owners FROM offer_runs
 WHERE domain || '' = name AND ends_on = 'infinity' AND steady_from <= steady_by
 """
 
-# The other runs of one shop. `width_bucket` finds a day's place in a sorted array. For some
-# days after a takedown or a change, only the ads tell whether a run was shown since.
-_RUNS = f"""
+# One row per run of one shop that is not steady. `width_bucket` finds a day's index in a sorted
+# array. For some days after a takedown or a change, only the ads show whether a run has continued.
+_CHANGING_SQL = f"""
 SELECT *, advertiser_id = ANY(owners) IS true AS is_owners,
     started[width_bucket(:last, days)]
         - coalesce(stopped[width_bucket(least(:first, last_day), days)], 0) AS ads,
@@ -83,8 +86,8 @@ WHERE domain || '' = name AND ends_on > :first AND first_day <= :last AND steady
     AND (last_day >= :first OR ends_on > checked_on)
 """
 
-# The offers of one shop, each with its state and with the move that gives it that state.
-_OFFERS = f"""
+# One row per offer of one shop, with its state and the move (`told`) that caused that state.
+_OFFERS_SQL = f"""
 SELECT *, CASE WHEN move IS NULL THEN CASE WHEN has_ended THEN 'ended' ELSE 'running' END
         WHEN CAST(move -> 'is_change' AS boolean) THEN 'changed' ELSE 'new' END AS state,
     coalesce(move, CASE WHEN has_ended AND NOT is_cut_off THEN ending END) AS told
@@ -95,22 +98,23 @@ FROM (
             AS is_replaced,
         is_cut_off OR CASE WHEN is_replaced THEN ends_on <= :last
             ELSE (last_day <= :last AND ends_on <= all_read_on) IS true END AS has_ended
-    FROM ({_RUNS} OFFSET 0) runs
+    FROM ({_CHANGING_SQL} OFFSET 0) runs
     ORDER BY topic, is_owners DESC, last_day DESC, ads DESC, advertiser_id
 ) offers
 WHERE move IS NOT NULL OR NOT is_replaced
 """
 
-# A replaced offer is a step in the story of the offer that followed it. A move is minor as in
-# `news.rows.ranking`: by its kind, as a reseller's, or by its reach.
-_STORIES = planned_once(f"""
-WITH shops AS MATERIALIZED ({_SHOPS}), offers AS MATERIALIZED (
+# One row per top-ranked offer, with totals. A story is an offer's successive moves, so a replaced
+# offer belongs to its successor's story. A move is minor as in `news.rows.ranking`: because of its
+# kind, because a reseller made it, or because its effect is small.
+_SELECT_TOP_STORIES = planned_once(f"""
+WITH shops AS MATERIALIZED ({_SHOPS_SQL}), offers AS MATERIALIZED (
     SELECT name AS domain, topic, advertiser_id, first_day, is_owners, has_ended, ads,
         state, told, is_offer AND NOT is_replaced AS is_story
-    FROM shops CROSS JOIN LATERAL ({_OFFERS}) own
+    FROM shops CROSS JOIN LATERAL ({_OFFERS_SQL}) own
 ), steady AS MATERIALIZED (
     SELECT name AS domain, topic, advertiser_id, first_day, is_owners, last_ads, is_offer
-    FROM shops CROSS JOIN LATERAL ({_STEADY_RUNS} OFFSET 0) own
+    FROM shops CROSS JOIN LATERAL ({_STEADY_SQL} OFFSET 0) own
 ), weighed AS NOT MATERIALIZED (
     SELECT *, NOT is_owners OR CAST(told -> 'is_minor' AS boolean) IS true AS is_minor
     FROM offers
@@ -147,33 +151,33 @@ ORDER BY is_story DESC, is_minor, CAST(told -> 'points' AS real) DESC NULLS LAST
     first_day DESC, domain, topic
 """)
 
-_EVERY = planned_once(f"""
-WITH shops AS MATERIALIZED ({_SHOPS})
+_SELECT_ALL_OFFERS = planned_once(f"""
+WITH shops AS MATERIALIZED ({_SHOPS_SQL})
 SELECT name AS domain, topic, advertiser_id, is_owners, has_ended,
     state, CAST(told -> 'id' AS bigint) AS event_id
-FROM shops CROSS JOIN LATERAL ({_OFFERS}) own
+FROM shops CROSS JOIN LATERAL ({_OFFERS_SQL}) own
 """)
 
-# What the owner of one shop offers on the last day, in all its accounts together.
-_RUNNING = f"""
+# One row per offer that a shop's owner makes on the last day, summed over all its accounts.
+_CURRENT_OFFERS_SQL = f"""
 SELECT topic, benefit, unit,
     (array_agg(advertiser_id ORDER BY last_day DESC, advertiser_id))[1] AS advertiser_id,
     min(cost) AS cost, bool_and(is_doubted) AS is_doubted, sum(
         started[width_bucket(least(:last, last_day), days)]
         - stopped[width_bucket(least(:last, last_day), days)]
     ) AS ads
-FROM ({_RUNS}) runs
+FROM ({_CHANGING_SQL}) runs
 WHERE is_owners AND NOT is_cut_off AND benefit IS NOT NULL
     AND (last_day >= :last OR ends_on > checked_on)
 GROUP BY topic, benefit, unit
 UNION ALL
-SELECT topic, benefit, unit, advertiser_id, cost, is_doubted, last_ads FROM ({_STEADY_RUNS}) runs
+SELECT topic, benefit, unit, advertiser_id, cost, is_doubted, last_ads FROM ({_STEADY_SQL}) runs
 WHERE is_owners AND benefit IS NOT NULL
 """
 
-# The shops with a current offer that only accounts make whose ads are not shown.
-_WITH_OTHERS = planned_once(f"""
-WITH shops AS MATERIALIZED ({_SHOPS})
+# The shops with a current offer that only third-party advertisers make, whose ads are not shown.
+_SELECT_THIRD_PARTY_SHOPS = planned_once(f"""
+WITH shops AS MATERIALIZED ({_SHOPS_SQL})
 SELECT name FROM shops
 WHERE CASE WHEN EXISTS (
     SELECT FROM domain_advertisers WHERE domain = name AND advertiser_id <> ALL(owners)
@@ -190,27 +194,29 @@ WHERE CASE WHEN EXISTS (
 ) END
 """)
 
-# `rank` is by value among the same benefit and unit. `alike` counts the same benefit.
-_ALL_CURRENT = planned_once(f"""
-WITH shops AS MATERIALIZED ({_SHOPS})
+# One row per current offer. `rank` orders by value within a benefit and unit; `alike` counts the
+# shop's offers with the same benefit.
+_SELECT_CURRENT_OFFERS = planned_once(f"""
+WITH shops AS MATERIALIZED ({_SHOPS_SQL})
 SELECT name AS domain, true AS is_owners, false AS has_ended, 'running' AS state, NULL AS event_id,
     ranked.*
 FROM shops CROSS JOIN LATERAL (
     SELECT *, count(*) OVER (PARTITION BY is_doubted, benefit) AS alike,
         row_number() OVER (PARTITION BY is_doubted, benefit, unit ORDER BY cost, ads DESC, topic)
             AS rank
-    FROM ({_RUNNING}) running
+    FROM ({_CURRENT_OFFERS_SQL}) running
 ) ranked
 WHERE (rank > CAST(:most AS integer)) IS NOT true
 ORDER BY ads DESC, cost, topic
 """)
 
-_FIRST_CURRENT = planned_once(f"""
-WITH shops AS MATERIALIZED ({_SHOPS})
+# The same columns, but only for the `:most` offers of each benefit that have the most ads.
+_SELECT_MOST_ADVERTISED = planned_once(f"""
+WITH shops AS MATERIALIZED ({_SHOPS_SQL})
 SELECT name AS domain, true AS is_owners, false AS has_ended, 'running' AS state, NULL AS event_id,
     ranked.*
 FROM shops CROSS JOIN LATERAL (
-    WITH running AS MATERIALIZED ({_RUNNING})
+    WITH running AS MATERIALIZED ({_CURRENT_OFFERS_SQL})
     SELECT first.*, alike, (
         SELECT count(*) FILTER (
             WHERE (is_doubted, benefit, unit) = (first.is_doubted, first.benefit, first.unit)
@@ -230,15 +236,15 @@ FROM shops CROSS JOIN LATERAL (
 ORDER BY ads DESC, cost, topic
 """)
 
-# An offer has a word if one of its phrases has it, or the headline that is quoted with that phrase.
-_FOUND = planned_once(f"""
-WITH shops AS MATERIALIZED ({_SHOPS})
+# One row per matching offer. Words are matched in each phrase and the headline quoted with it.
+_SEARCH_CURRENT_OFFERS = planned_once(f"""
+WITH shops AS MATERIALIZED ({_SHOPS_SQL})
 SELECT name AS domain, true AS is_owners, false AS has_ended, 'running' AS state, NULL AS event_id,
     ranked.*, count(*) OVER () AS found
 FROM shops CROSS JOIN LATERAL (
     SELECT *, count(*) OVER (PARTITION BY benefit) AS alike,
         row_number() OVER (PARTITION BY benefit, unit ORDER BY cost, ads DESC, topic) AS rank
-    FROM ({_RUNNING}) running WHERE NOT is_doubted
+    FROM ({_CURRENT_OFFERS_SQL}) running WHERE NOT is_doubted
 ) ranked
 WHERE (topic = ANY(CAST(:topics AS integer[]))) IS NOT false
     AND (CAST(:patterns AS text[]) = '{{}}' OR EXISTS (
@@ -251,9 +257,10 @@ WHERE (topic = ANY(CAST(:topics AS integer[]))) IS NOT false
 ORDER BY ads DESC, cost, topic LIMIT :most
 """)
 
-# The runs count an ad again if it dropped the offer and took it up later, which is subtracted here.
-# `since` goes back over the gaps that the news has told as neither an end nor a launch.
-_DETAILS = planned_once(f"""
+# One row per requested offer, in order: its dates, latest ads and last move. Runs count an ad twice
+# if it dropped the offer and resumed it, so the duplicates are subtracted. `since` extends back
+# across gaps that were reported as neither an end nor a launch.
+_SELECT_OFFER_DETAILS = planned_once(f"""
 SELECT nullif(run.first_day, '-infinity') AS first_day, nullif(since, '-infinity') AS since,
     shown.*, event.*,
     coalesce(nullif(run.last_day, 'infinity'), seen_on, (
@@ -318,7 +325,7 @@ ORDER BY place
 
 
 class OfferSelection:
-    """The offers that some domains ran in a period, with the owners that a viewer knows."""
+    """Offer queries for a period. The viewer's verdicts decide which advertisers are owners."""
 
     def __init__(
         self,
@@ -332,35 +339,37 @@ class OfferSelection:
         self.connection, self.period, self.viewer = connection, period, viewer
         self._domains, self._days = domains, {"first": period.first, "last": period.last}
         names = list(map(str, domains))
-        payers = connection.execute(_PAYERS, {"domains": names, **self._days})
-        keys = {*map(tuple, payers), *read_said(connection, names, viewer)}
+        candidates = connection.execute(_SELECT_OWNER_CANDIDATES, {"domains": names, **self._days})
+        keys = {*map(tuple, candidates), *read_said(connection, names, viewer)}
         self._owners = defaultdict[str, list[str]](list)
         days = period.first, period.last
         self.payers = read_payers_of_period(connection, keys, days, viewer, clients=clients)
-        for domain, payer in self.payers:
-            self._owners[domain].append(payer)
+        for domain, advertiser_id in self.payers:
+            self._owners[domain].append(advertiser_id)
 
     def every(self) -> Sequence[Row[Any]]:
-        """Return all offers, but none that was only replaced in the period."""
-        return self._select(_EVERY, self._domains, "-infinity")
+        """Return all offers, except those whose only news in the period is being replaced."""
+        return self._select(_SELECT_ALL_OFFERS, self._domains, "-infinity")
 
     def stories(self, most: int, rivals: Collection[DomainName]) -> Sequence[Row[Any]]:
         """Return major moves, running offers and then minor moves. Each row has the counts too."""
         before, names = self.period.first - DAY, list(map(str, rivals))
-        return self._select(_STORIES, self._domains, str(before), most=most, rivals=names)
+        return self._select(
+            _SELECT_TOP_STORIES, self._domains, str(before), most=most, rivals=names
+        )
 
     def current(self, domains: Sequence[DomainName], most: int | None) -> Sequence[Row[Any]]:
-        """Return what owners offer on the last day: of each benefit, so many in the most ads."""
-        statement = _ALL_CURRENT if most is None else _FIRST_CURRENT
+        """Return the owners' offers on the last day: the top `most` per benefit, by ad count."""
+        statement = _SELECT_CURRENT_OFFERS if most is None else _SELECT_MOST_ADVERTISED
         return self._select(statement, domains, str(self.period.last), most=most)
 
     def with_other_offers(self, domains: Sequence[DomainName]) -> Collection[str]:
-        """Return the domains of which `current` leaves out an offer because of who pays for it."""
-        return {row.name for row in self._select(_WITH_OTHERS, domains, "-infinity")}
+        """Return the domains for which `current` omits an offer made only by third parties."""
+        return {row.name for row in self._select(_SELECT_THIRD_PARTY_SHOPS, domains, "-infinity")}
 
     def best(self, domains: Sequence[DomainName], most: int) -> Sequence[Row[Any]]:
-        """Return so many of the best `current` offers for the buyer, of each benefit and unit."""
-        return self._select(_ALL_CURRENT, domains, str(self.period.last), most=most)
+        """Return the best current offers for the buyer, up to `most` per benefit and unit."""
+        return self._select(_SELECT_CURRENT_OFFERS, domains, str(self.period.last), most=most)
 
     def find(
         self,
@@ -370,28 +379,34 @@ class OfferSelection:
         words: str = "",
         most: int | None = None,
     ) -> Sequence[Row[Any]]:
-        """Return the confirmed `current` offers with some topics or words. `found` counts all."""
+        """Search confirmed current offers by topic or words. Column `found` counts all matches."""
         patterns = ["%" + re.sub(r"[%_\\]", r"\\\g<0>", word) + "%" for word in words.split()]
         last = str(self.period.last)
-        return self._select(_FOUND, [domain], last, topics=topics, patterns=patterns, most=most)
+        return self._select(
+            _SEARCH_CURRENT_OFFERS, [domain], last, topics=topics, patterns=patterns, most=most
+        )
 
     def details(self, offers: Sequence[Row[Any]]) -> Sequence[Row[Any]]:
         """Return the days, the latest ads and the last move of each of these offers."""
-        values = {
-            "domains": [one.domain for one in offers],
-            "topics": [one.topic for one in offers],
-            "payers": [one.advertiser_id for one in offers],
-            "events": [one.event_id for one in offers],
+        parameters = {
+            "domains": [offer.domain for offer in offers],
+            "topics": [offer.topic for offer in offers],
+            "payers": [offer.advertiser_id for offer in offers],
+            "events": [offer.event_id for offer in offers],
         }
-        found = self.connection.execute(_DETAILS, values | self._days).all() if offers else ()
-        return list(as_named_tuples(found))
+        rows = (
+            self.connection.execute(_SELECT_OFFER_DETAILS, parameters | self._days).all()
+            if offers
+            else ()
+        )
+        return list(as_named_tuples(rows))
 
     def _select(
-        self, statement: TextClause, domains: Sequence[DomainName], steady_by: str, **more: object
+        self, statement: TextClause, domains: Sequence[DomainName], steady_by: str, **extra: object
     ) -> Sequence[Row[Any]]:
         names = list(map(str, domains))
-        shops = {"domains": names, "owners": [" ".join(self._owners[one]) for one in names]}
-        found = self.connection.execute(
-            statement, {**shops, **self._days, **more, "steady_by": steady_by}
+        shops = {"domains": names, "owners": [" ".join(self._owners[name]) for name in names]}
+        result = self.connection.execute(
+            statement, {**shops, **self._days, **extra, "steady_by": steady_by}
         )
-        return list(as_named_tuples(found.all()))
+        return list(as_named_tuples(result.all()))

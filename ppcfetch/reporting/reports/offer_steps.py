@@ -1,6 +1,8 @@
-"""The amounts that an offer has had: its story, as the steps of a chart.
+"""Read an offer's price or discount history for a step chart, such as $80, then $60, then $80.
 
-Only a cut, a rise, or a bigger or smaller discount makes a step, since a chart shows a direction.
+List overviews and ad pages show these charts. A topic is an offer's ID, a move is a change to the
+offer, and a story is a chain of moves. Only moves with a direction (claim level 1) make a step: a
+cut, a rise, or a bigger or smaller discount. See `ppcfetch.tracking.phrases`.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -22,12 +24,13 @@ from ppcfetch.tracking.news.rows.stories import chain_moves
 from ppcfetch.tracking.phrases.phrase import Phrase
 from ppcfetch.tracking.phrases.postgres.phrase_store import read_phrases_by_key
 
-_MOST = 8
-"""Steps of one offer. Earlier ones are counted."""
+_MAX_STEPS = 8
+"""A chart shows this many of the latest steps, and only counts earlier ones."""
 _Phrases = Mapping[tuple[str, int], Phrase]
 
-# An offer's words in an ad, and until when any ad showed those words in the same run.
-_SHOWN = planned_once(f"""
+# One row per requested offer and ad: the phrase in that ad, and the last day on which any ad showed
+# that phrase in the same unbroken run of the offer.
+_SELECT_SIGHTINGS = planned_once(f"""
 SELECT name, payer, creative, number, phrase_id, nullif(first_day, '-infinity') AS first_day,
     latest.last_day
 FROM unnest(
@@ -56,8 +59,9 @@ CROSS JOIN LATERAL (
 ) latest
 """)
 
-# The changes to and from the offer that name the ad or its words, and all with their wording.
-_CHANGES = planned_once("""
+# One row per change to or from the offer that involves the ad or its phrase. `related` lists the
+# events with the same text apart from the amount.
+_SELECT_CHANGES = planned_once("""
 SELECT name, payer, creative, number, own.id, ARRAY(
     SELECT id FROM events
     WHERE CAST(move ->> 'wording' AS bigint) = CAST(own.move ->> 'wording' AS bigint)
@@ -83,7 +87,7 @@ WHERE advertiser_id = payer AND day > :first AND day <= :last AND old_creative_i
 ORDER BY day, id
 """)
 
-_OF_AD = planned_once("""
+_SELECT_AD_TOPICS = planned_once("""
 SELECT unnest(offer_topics) FROM ad_versions
 WHERE domain = :domain AND advertiser_id = :advertiser AND creative_id = :creative
     AND replaced_on IS NULL
@@ -91,7 +95,7 @@ WHERE domain = :domain AND advertiser_id = :advertiser AND creative_id = :creati
 
 
 class OfferInAd(NamedTuple):
-    """Names an offer, and an ad that makes it."""
+    """Identifies an offer (`topic`) and one ad that makes it."""
 
     domain: str
     advertiser_id: str
@@ -101,16 +105,16 @@ class OfferInAd(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """A price or a discount, and its days."""
+    """A price or discount, and the days on which it applied."""
 
     amount: Amount
     first_day: date
     last_day: date
-    """When it was last shown, at most until the next step began."""
+    """When the amount was last shown, but no later than the start of the next step."""
     creative_id: str
     is_doubted: bool
     has_start: bool
-    """Whether the amount began on the first day. Otherwise only its ad did."""
+    """Whether `first_day` is when the amount began, rather than just when its ad did."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -118,12 +122,12 @@ class Steps:
     """An offer's amounts over time."""
 
     quote: str
-    """The phrase of the latest."""
+    """The ad text of the latest step."""
     advertiser_id: str
     shown: Sequence[Step]
-    """The oldest first. There is at least one."""
+    """The steps to draw, oldest first; never empty."""
     earlier: int
-    """How many more the period has."""
+    """How many older steps in the period are omitted."""
     tracked_since: date
     """The day of the domain's first check. What lies before it is inferred."""
 
@@ -131,80 +135,99 @@ class Steps:
 def read_steps(
     connection: Connection, offers: Mapping[OfferInAd, date | None], period: Period
 ) -> Mapping[OfferInAd, Steps]:
-    """Return the steps in a period of those offers that have one price or one discount.
+    """Return the chart of each offer that has exactly one price or one discount.
 
-    Each comes with its first day, if that is known. It counts if the amount has not changed.
+    `offers` maps each offer to its first day, if known, which is used if the amount never changed.
     """
-    shown = _read_shown(connection, list(offers), period)
-    stories = _read_stories(connection, shown, period)
-    ends = {offer: _offer_after(story[-1]) for offer, story in stories.items()}
-    latest = shown | _read_shown(connection, list({*ends.values()} - {*shown}), period)
+    sightings = _read_sightings(connection, list(offers), period)
+    stories = _read_stories(connection, sightings, period)
+    final_offers = {offer: _offer_after(story[-1]) for offer, story in stories.items()}
+    latest = sightings | _read_sightings(
+        connection, list({*final_offers.values()} - {*sightings}), period
+    )
     keys = {(offer.domain, row.phrase_id) for offer, row in latest.items()}
     for offer, story in stories.items():
-        keys |= {(offer.domain, one.move.old_phrase_id or 0) for one in story if one.move}
-    phrases, found = read_phrases_by_key(connection, keys), {}
-    tracked = read_tracking_began(connection, {one.domain for one in shown}) if shown else {}
-    for offer in shown:
-        row = latest.get(ends.get(offer, offer))
+        keys |= {(offer.domain, event.move.old_phrase_id or 0) for event in story if event.move}
+    phrases, charts = read_phrases_by_key(connection, keys), {}
+    tracked = (
+        read_tracking_began(connection, {offer.domain for offer in sightings}) if sightings else {}
+    )
+    for offer in sightings:
+        row = latest.get(final_offers.get(offer, offer))
         if not (row and (phrase := phrases.get((offer.domain, row.phrase_id)))):
             continue
-        if amount := _amount_of(phrase):
+        if amount := _single_amount(phrase):
             since, until = offers[offer], min(row.last_day, period.last)
             days = since or row.first_day or period.first, until
-            last = Step(amount, *days, row.creative, is_doubted=False, has_start=bool(since))
-            steps = list(_steps(last, stories.get(offer, ()), phrases, period))
-            counted = steps[:_MOST][::-1], len(steps[_MOST:]), tracked.get(offer.domain, date.max)
-            found[offer] = Steps(phrase.excerpt, offer.advertiser_id, *counted)
-    return found
+            last_step = Step(amount, *days, row.creative, is_doubted=False, has_start=bool(since))
+            steps = list(_steps_backwards(last_step, stories.get(offer, ()), phrases, period))
+            fields = (
+                steps[:_MAX_STEPS][::-1],
+                len(steps[_MAX_STEPS:]),
+                tracked.get(offer.domain, date.max),
+            )
+            charts[offer] = Steps(phrase.excerpt, offer.advertiser_id, *fields)
+    return charts
 
 
 def read_steps_of_ad(connection: Connection, stored: StoredAd, period: Period) -> Sequence[Steps]:
     """Return the steps of those offers of an ad whose amount has changed in a period."""
     key = stored.domain.name, stored.ad.advertiser_id, stored.ad.creative_id
-    values = dict(zip(("domain", "advertiser", "creative"), key, strict=True))
-    topics = connection.scalars(_OF_AD, values)
+    parameters = dict(zip(("domain", "advertiser", "creative"), key, strict=True))
+    topics = connection.scalars(_SELECT_AD_TOPICS, parameters)
     offers = dict.fromkeys(OfferInAd(*key, topic) for topic in topics)
-    return [one for one in read_steps(connection, offers, period).values() if one.shown[1:]]
+    return [chart for chart in read_steps(connection, offers, period).values() if chart.shown[1:]]
 
 
-def _read_shown(
+def _read_sightings(
     connection: Connection, offers: Sequence[OfferInAd], period: Period
 ) -> dict[OfferInAd, Row[Any]]:
-    rows = connection.execute(_SHOWN, _values(offers, period)) if offers else ()
+    rows = (
+        connection.execute(_SELECT_SIGHTINGS, _query_parameters(offers, period)) if offers else ()
+    )
     return {OfferInAd(*row[:4]): row for row in rows}
 
 
 def _read_stories(
-    connection: Connection, shown: Mapping[OfferInAd, Row[Any]], period: Period
+    connection: Connection, sightings: Mapping[OfferInAd, Row[Any]], period: Period
 ) -> Mapping[OfferInAd, Sequence[Event]]:
     """Return the changes before and after each offer, the oldest first, if it has any."""
-    if not shown:
+    if not sightings:
         return {}
-    values = _values(list(shown), period) | {"phrases": [one.phrase_id for one in shown.values()]}
-    rows = connection.execute(_CHANGES, values).all()
-    events = read_events_by_id(connection, {one for row in rows for one in (row.id, *row.related)})
-    proven = (one for one in events if one.move and one.move.level == 1 and one.old_creative_id)
-    chains = {one.id: chain for chain in chain_moves(proven) for one in chain}
+    parameters = _query_parameters(list(sightings), period) | {
+        "phrases": [row.phrase_id for row in sightings.values()]
+    }
+    rows = connection.execute(_SELECT_CHANGES, parameters).all()
+    events = read_events_by_id(
+        connection, {event_id for row in rows for event_id in (row.id, *row.related)}
+    )
+    directional = (
+        event for event in events if event.move and event.move.level == 1 and event.old_creative_id
+    )
+    chains = {event.id: chain for chain in chain_moves(directional) for event in chain}
     return {OfferInAd(*row[:4]): chains[row.id] for row in rows if row.id in chains}
 
 
-def _values(offers: Sequence[OfferInAd], period: Period) -> dict[str, object]:
+def _query_parameters(offers: Sequence[OfferInAd], period: Period) -> dict[str, object]:
     columns = map(list, zip(*offers, strict=True))
     names = "domains", "advertisers", "creatives", "topics"
     return {"first": period.first, "last": period.last, **dict(zip(names, columns, strict=True))}
 
 
 def _offer_after(change: Event) -> OfferInAd:
+    """Return the offer that resulted from a change."""
     topic = change.move.topic if change.move else 0
     return OfferInAd(change.domain.name, change.advertiser_id or "", change.creative_ids[0], topic)
 
 
-def _steps(step: Step, story: Sequence[Event], phrases: _Phrases, period: Period) -> Iterator[Step]:
-    """Yield the last step and then the earlier ones, as far back as they can be compared."""
-    for change, move in ((one, one.move) for one in reversed(story) if one.move):
+def _steps_backwards(
+    step: Step, story: Sequence[Event], phrases: _Phrases, period: Period
+) -> Iterator[Step]:
+    """Yield steps from the latest back, until an amount is missing or in another currency."""
+    for change, move in ((event, event.move) for event in reversed(story) if event.move):
         days = change.day, max(change.day, step.last_day)
         yield Step(step.amount, *days, step.creative_id, change.is_doubted, has_start=True)
-        amount = _amount_of(phrases.get((change.domain.name, move.old_phrase_id or 0)))
+        amount = _single_amount(phrases.get((change.domain.name, move.old_phrase_id or 0)))
         if amount is None or amount.currency != step.amount.currency:
             return
         began = None if move.old_first_day == date.min else move.old_first_day
@@ -214,7 +237,7 @@ def _steps(step: Step, story: Sequence[Event], phrases: _Phrases, period: Period
     yield step
 
 
-def _amount_of(phrase: Phrase | None) -> Amount | None:
+def _single_amount(phrase: Phrase | None) -> Amount | None:
     if phrase is None or phrase.terms is None:
         return None
     amounts = phrase.terms.of_role(AmountRole.PRICE) or phrase.terms.of_role(AmountRole.DISCOUNT)

@@ -1,4 +1,9 @@
-"""The offers of some domains in a period, with their words. `offer_selection` chooses them."""
+"""Turn the rows of an `OfferSelection` into `Offer` records with their ad text.
+
+List overviews, exports and client reports show these. An offer is a phrase that promises a buyer
+something ("20% off"), and its terms are the parsed amounts. Equivalent phrases share an ID, the
+topic. A move is a change to an offer, such as a price cut. See `ppcfetch.tracking.phrases`.
+"""
 
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -24,7 +29,7 @@ from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.store import read_given_verdicts
 from ppcfetch.words import plain
 
-_MOVES = msgspec.json.Decoder(Move)
+_MOVE_DECODER = msgspec.json.Decoder(Move)
 _Phrases = Mapping[tuple[str, int], Phrase]
 
 
@@ -38,14 +43,14 @@ class OfferState(StrEnum):
 
 
 class Run(NamedTuple):
-    """The latest stretch of days in which a domain's owner has made an offer."""
+    """The latest range of days in which a domain's owner has made an offer."""
 
     since: date | None
     last_day: date
     unedited_day: date | None
     """The last day of the ads that still have these words."""
     is_doubted: bool
-    """Whether it began as a change, and its own number rests on a picture that may be misread."""
+    """Whether the run began with a change whose new amount may be an OCR error."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,22 +60,22 @@ class Offer:
     domain: DomainName
     state: OfferState
     headline: str
-    """An ad's headline, and the offer's sentence if that stands elsewhere."""
+    """An ad's headline, plus the offer's sentence if that is not in the headline."""
     ads: int
-    """Those that ran in the period."""
+    """How many ads with the offer ran in the period."""
     first_day: date | None
-    """When it was first seen. For a change, when the new value was."""
+    """When the offer was first seen or, for a changed offer, its new amount."""
     last_day: date
     """When it was last seen, which may be after the period."""
     has_ended: bool
-    """Whether that was in the period, and it has not been seen since."""
+    """Whether the offer ended in the period, and has not been seen since."""
     advertiser_id: str
-    """With `creative_id`, an ad that has it."""
+    """Together with `creative_id`, identifies an example ad."""
     creative_id: str
     is_by_other: bool = False
-    """Whether that advertiser is somebody else than the domain's owner, for the viewer."""
+    """Whether the viewer's verdict says that the advertiser is unrelated to the domain's owner."""
     paid_by: str = ""
-    """That advertiser's name, unless the advertiser speaks for the owner."""
+    """The advertiser's name if it is a third party; otherwise empty."""
     was: str = ""
     """The phrase before the change."""
     was_since: date | None = None
@@ -83,11 +88,12 @@ class Offer:
     move: Move | None = None
     """The latest move that the offer has made in the period."""
     variants: Sequence[str] = ()
-    """What some other ads with this offer say, for example about other towns."""
+    """The text of other ads with this offer, for example for other towns."""
     former_topics: Collection[int] = ()
-    """Those of its phrases under earlier rules."""
+    """The topics that its phrases had under earlier grouping rules."""
     run: Run | None = None
-    """None if only others make it, or it has ended or was replaced by the end of the period."""
+    """None if only third parties make the offer, or it ended or was replaced by the period's
+    end."""
     phrase: str = ""
     """The part of `headline` that makes the offer, since one headline may make several."""
     payer: str = ""
@@ -101,12 +107,12 @@ class Offer:
 
     @property
     def amount_role(self) -> AmountRole | None:
-        """What the amounts of `values` mean."""
+        """What kind of amount `values` holds, such as a price or a discount."""
         now = self._main_terms()[1]
         return now.role if now else None
 
     def _main_terms(self) -> tuple[Term | None, Term | None]:
-        # Only an offer that another program has made lacks its terms.
+        # `terms` is missing only if external code constructed the offer.
         new = self.terms or read_terms(self.headline)
         old = self.old_terms or (read_terms(self.was) if self.was else None)
         if old and new and (pairs := changed_terms(old, new)):
@@ -120,78 +126,92 @@ class Offer:
 
 def read_all_offers(selection: OfferSelection, current: Sequence[Row[Any]]) -> list[Offer]:
     """Return all offers of a selection: by state, then the latest to begin or end first."""
-    return sorted(quote_offers(selection, selection.every(), current), key=_order)
+    return sorted(quote_offers(selection, selection.every(), current), key=_sort_key)
 
 
 def quote_offers(
     selection: OfferSelection, rows: Sequence[Row[Any]], current: Sequence[Row[Any]] = ()
 ) -> Iterator[Offer]:
-    """Yield the offers in some rows of a selection. Those among the `current` rows get a `run`."""
+    """Yield an `Offer` for each selected row. Offers that are also in `current` get a `run`."""
     connection, details = selection.connection, selection.details(rows)
-    moves = [_MOVES.decode(one.move) if one.move else None for one in details]
+    moves = [_MOVE_DECODER.decode(detail.move) if detail.move else None for detail in details]
     keys = {
-        (row.domain, number)
-        for row, own, move in zip(rows, details, moves, strict=True)
-        for number in (*own.phrase_ids, *((move.phrase_id, move.old_phrase_id) if move else ()))
-        if number
+        (row.domain, phrase_id)
+        for row, detail, move in zip(rows, details, moves, strict=True)
+        for phrase_id in (
+            *detail.phrase_ids,
+            *((move.phrase_id, move.old_phrase_id) if move else ()),
+        )
+        if phrase_id
     }
     phrases = read_phrases_by_key(connection, keys)
-    others = {(row.domain, row.advertiser_id) for row in rows if not row.is_owners}
-    verdicts = read_given_verdicts(connection, others, selection.viewer)
-    names = read_advertiser_names(connection, {payer for _domain, payer in others})
-    doubts = {(row.domain, row.topic): row.is_doubted for row in current}
-    for row, own, move in zip(rows, details, moves, strict=True):
-        if not (shown := _wordings(row.domain, own, phrases)):
-            continue  # New rules have deleted its phrases, and will store it again.
-        offer = _offer(row, own, shown)
+    third_parties = {(row.domain, row.advertiser_id) for row in rows if not row.is_owners}
+    verdicts = read_given_verdicts(connection, third_parties, selection.viewer)
+    names = read_advertiser_names(connection, {advertiser for _domain, advertiser in third_parties})
+    doubted_by_topic = {(row.domain, row.topic): row.is_doubted for row in current}
+    for row, detail, move in zip(rows, details, moves, strict=True):
+        if not (ranked := _rank_phrases(row.domain, detail, phrases)):
+            continue  # A rule upgrade deleted the offer's phrases, and will store them again.
+        offer = _build_offer(row, detail, ranked)
         if not row.is_owners:
             is_by_other = verdicts.get((row.domain, row.advertiser_id)) is Verdict.OTHER
-            payer = names.get(row.advertiser_id) or row.advertiser_id
-            offer = replace(offer, paid_by=payer, is_by_other=is_by_other)
+            advertiser = names.get(row.advertiser_id) or row.advertiser_id
+            offer = replace(offer, paid_by=advertiser, is_by_other=is_by_other)
         elif name := selection.payers.get((row.domain, row.advertiser_id)):
             offer = replace(offer, payer=name)
         if move and row.event_id:
-            offer = _with_move(offer, own, move, phrases)
-        if (is_doubted := doubts.get((row.domain, row.topic))) is not None:
-            moved = phrases.get((row.domain, move.phrase_id)) if move else None
-            is_dated = moved and moved.excerpt == offer.headline
-            since = own.day if is_dated else _since(shown[0], row.domain, own, phrases)
-            offer = replace(offer, run=Run(since, own.last_day, own.last_day, is_doubted))
+            offer = _with_move(offer, detail, move, phrases)
+        if (is_doubted := doubted_by_topic.get((row.domain, row.topic))) is not None:
+            move_phrase = phrases.get((row.domain, move.phrase_id)) if move else None
+            is_dated = move_phrase and move_phrase.excerpt == offer.headline
+            since = detail.day if is_dated else _first_day(ranked[0], row.domain, detail, phrases)
+            offer = replace(offer, run=Run(since, detail.last_day, detail.last_day, is_doubted))
         yield offer
 
 
-def _since(quoted: Phrase, domain: str, details: Row[Any], phrases: _Phrases) -> date | None:
+def _first_day(quoted: Phrase, domain: str, details: Row[Any], phrases: _Phrases) -> date | None:
     """Return an offer's first day. "30% Off Boots" does not date from an older "30% Off Tents"."""
     first: date = min(
         day
-        for number, day in zip(details.phrase_ids, details.first_days, strict=True)
-        if _may_be_reworded(quoted, phrases.get((domain, number), quoted))
+        for phrase_id, day in zip(details.phrase_ids, details.first_days, strict=True)
+        if _may_be_reworded(quoted, phrases.get((domain, phrase_id), quoted))
     )
     return details.since if first == min(details.first_days) else first
 
 
-def _may_be_reworded(one: Phrase, other: Phrase) -> bool:
+def _may_be_reworded(phrase: Phrase, other: Phrase) -> bool:
     """Return whether two phrases with the same terms share most words, or a price's headline."""
-    is_price = bool(one.terms and one.terms.of_role(AmountRole.PRICE))
-    is_same_sentence = one.place is Place.DESCRIPTION and one.text == other.text
-    if not one.is_for_a_thing or is_same_sentence or (is_price and one.headline == other.headline):
+    is_price = bool(phrase.terms and phrase.terms.of_role(AmountRole.PRICE))
+    is_same_sentence = phrase.place is Place.DESCRIPTION and phrase.text == other.text
+    if (
+        not phrase.is_for_a_thing
+        or is_same_sentence
+        or (is_price and phrase.headline == other.headline)
+    ):
         return True
-    fewer, more = sorted((one.subject, other.subject), key=len)
+    fewer, more = sorted((phrase.subject, other.subject), key=len)
     return not fewer or 2 * len(fewer & more) > len(fewer)
 
 
-def _wordings(domain: str, details: Row[Any], phrases: _Phrases) -> list[Phrase]:
-    """Return what the latest ads say: first the whole phrase in most ads, best in a headline."""
-    ads = Counter(compress(details.phrase_ids, details.are_shown)) or {details.phrase_ids[0]: 1}
+def _rank_phrases(domain: str, details: Row[Any], phrases: _Phrases) -> list[Phrase]:
+    """Rank the phrases of the latest ads: untruncated first, then by ad count, then headlines."""
+    ad_counts = Counter(compress(details.phrase_ids, details.are_shown)) or {
+        details.phrase_ids[0]: 1
+    }
     return sorted(
-        (phrases[domain, one] for one in ads if (domain, one) in phrases),
-        key=lambda one: (is_cut(one.text), -ads[one.id], one.place is not Place.HEADLINE, one.id),
+        (phrases[domain, phrase_id] for phrase_id in ad_counts if (domain, phrase_id) in phrases),
+        key=lambda phrase: (
+            is_cut(phrase.text),
+            -ad_counts[phrase.id],
+            phrase.place is not Place.HEADLINE,
+            phrase.id,
+        ),
     )
 
 
-def _offer(row: Row[Any], details: Row[Any], wordings: Sequence[Phrase]) -> Offer:
+def _build_offer(row: Row[Any], details: Row[Any], wordings: Sequence[Phrase]) -> Offer:
     phrase = wordings[0]
-    headline, *variants = dict.fromkeys(one.excerpt for one in wordings)
+    headline, *variants = dict.fromkeys(wording.excerpt for wording in wordings)
     return Offer(
         domain=DomainName(row.domain),
         state=OfferState(row.state),
@@ -207,7 +227,7 @@ def _offer(row: Row[Any], details: Row[Any], wordings: Sequence[Phrase]) -> Offe
         place=phrase.place,
         terms=phrase.terms,
         variants=variants,
-        former_topics={topic for one in wordings for topic in one.former_topics},
+        former_topics={topic for wording in wordings for topic in wording.former_topics},
     )
 
 
@@ -235,10 +255,10 @@ def _with_move(offer: Offer, event: Row[Any], move: Move, phrases: _Phrases) -> 
         terms=phrase.terms,
         old_terms=old.terms if old else None,
         move=move,
-        variants=[one for one in (offer.headline, *offer.variants) if one != headline],
+        variants=[text for text in (offer.headline, *offer.variants) if text != headline],
     )
 
 
-def _order(offer: Offer) -> tuple[int, int, str, str]:
+def _sort_key(offer: Offer) -> tuple[int, int, str, str]:
     day = offer.last_day if offer.state is OfferState.ENDED else offer.first_day or date.min
     return list(OfferState).index(offer.state), -day.toordinal(), offer.domain.name, offer.headline

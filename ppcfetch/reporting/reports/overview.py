@@ -1,4 +1,8 @@
-"""A list with rivals in a period: its domains side by side, what changed, and their offers."""
+"""Read the overview page of a domain list with rivals: trends, news and offers for a period.
+
+`viewer` is the ID of the user who opens the page; callers must already have checked their access to
+the list. A move is a change to an offer, such as a price cut, and a topic is an offer's ID.
+"""
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
@@ -32,37 +36,37 @@ from ppcfetch.tracking.news.rows.ranking import (
     with_clients,
 )
 
-_SIDE_BY_SIDE = 15
-"""Domains that have a chart."""
-_EVENTS = 20
-"""On a page."""
-_LAST_PAGE = 1_000_000
+_MAX_CHARTS = 15
+"""This many domains are shown side by side, each with a chart."""
+_PAGE_SIZE = 20
+_MAX_PAGE = 1_000_000
 
-_IS_FILLING = text("""
+_HAS_PENDING_OFFERS = text("""
 SELECT EXISTS (SELECT FROM offer_queue WHERE domain = ANY(CAST(:domains AS text[])))
 """)
 
 
 @dataclass(frozen=True, slots=True)
 class ListOffers:
-    """The offers of a list."""
+    """The offers that a list's domains advertised in a period."""
 
     roles: Roles
     offers: Sequence[Offer]
     left_out: int
-    """Domains beyond the first `COMPARED`, whose offers were not read."""
+    """How many domains were skipped because the list has more than `COMPARED`."""
     shops: Sequence[Shop] = ()
-    """What the domains offer at the end of the period, clients first; on a page, of the first."""
+    """Each domain's offers at the period's end, clients first. An overview has only the first
+    few."""
     is_incomplete: bool = False
     """Whether a worker is still storing offers of these domains, as after an upgrade."""
 
-    # Only a page that asks for the first offers gets these:
+    # The remaining fields are set only if `read_overview` limits the number of offers.
     count: int = 0
-    """All offers of the period, which are the rows of the file."""
+    """The total number of offers in the period, which is the row count of the export."""
     more: int = 0
-    """Further offers with a story of their own."""
+    """How many further offers could be listed, not counting those replaced by a later offer."""
     of_rivals: Mapping[OfferState, int] = field(default_factory=dict)
-    """How many stories the rivals have with a major move, by its kind."""
+    """How many of the rivals' offers had a major move, by state."""
     steps: Mapping[tuple[str, int], Steps] = field(default_factory=dict)
     """The charts of prices and discounts, by domain and topic."""
 
@@ -74,34 +78,34 @@ class Overview:
     period: Period
     listed: ListOffers
     trends: Mapping[DomainName, Trend | None]
-    """Of the first domains, clients first. None if one was not checked since the period began."""
+    """The charted domains' trends, clients first; None if unchecked since the period began."""
     events: Sequence[Event]
-    """One page of them, the worst first. Offers and routine new ads are shown elsewhere."""
+    """One page of news, the most serious first. Offers and routine new ads are shown elsewhere."""
     warnings: int
-    """Among the events on all pages."""
+    """How many of the events on all pages are warnings."""
     page: int
     pages: int
     is_unfinished: bool
-    """Whether ads are still being read, or the past filled in."""
+    """Whether ads are still being read, or history is being backfilled."""
     opening: Event | None = None
-    """The biggest move of a rival, or else the first row that may lead, with its details."""
+    """The news that opens the page: a rival's biggest move, or else the first eligible row."""
     further: Mapping[DomainName, int] = field(default_factory=dict)
-    """For each domain with any change, its updates beyond the biggest three; the most first."""
+    """For each domain with any change, the number of updates beyond its top three; descending."""
 
 
 def read_list_offers(
     connection: Connection, list_id: int, period: Period, viewer: int
 ) -> ListOffers:
-    """Return the offers of a list that the viewer is known to see."""
+    """Return all offers of a list in a period."""
     roles = read_roles(connection, list_id)
-    domains = _compared(roles)
+    domains = _compared_domains(roles)
     left_out = len(roles.clients) + len(roles.rivals) - len(domains)
     selection = OfferSelection(connection, domains, period, viewer, clients=roles.clients)
     current = selection.current(domains, None)
     offers = read_all_offers(selection, current)
     shops = fill_shops(connection, domains, period, current=current, offers=offers)
-    is_filling = connection.scalar(_IS_FILLING, {"domains": list(map(str, domains))})
-    return ListOffers(roles, offers, left_out, shops, is_filling)
+    is_incomplete = connection.scalar(_HAS_PENDING_OFFERS, {"domains": list(map(str, domains))})
+    return ListOffers(roles, offers, left_out, shops, is_incomplete)
 
 
 def read_overview(
@@ -114,81 +118,97 @@ def read_overview(
     offers: int | None = None,
     is_over: bool = False,
 ) -> Overview:
-    """Return the overview of a list that the viewer is known to see.
+    """Return a list's overview, with one page of its news.
 
-    With a number of `offers`, it has only so many, the biggest moves first, and counts the others.
+    `offers` limits how many offers are loaded, the biggest moves first; the others are counted.
+    `is_over` says that the period has ended in the viewer's time zone.
     """
     if offers is None:
-        listed = read_list_offers(connection, list_id, period, viewer)
-        listed = replace(listed, shops=listed.shops[:_SIDE_BY_SIDE])
+        list_offers = read_list_offers(connection, list_id, period, viewer)
+        list_offers = replace(list_offers, shops=list_offers.shops[:_MAX_CHARTS])
     else:
-        listed = _read_first_offers(connection, list_id, period, viewer, most=offers)
-    roles, page = listed.roles, min(max(1, page), _LAST_PAGE)
-    every, compared, rivals = {*roles.clients, *roles.rivals}, _compared(roles), set(roles.rivals)
+        list_offers = _read_top_offers(connection, list_id, period, viewer, limit=offers)
+    roles, page = list_offers.roles, min(max(1, page), _MAX_PAGE)
+    domains, compared, rivals = (
+        {*roles.clients, *roles.rivals},
+        _compared_domains(roles),
+        set(roles.rivals),
+    )
     span = Span(first_day=period.first, last_day=period.last)
     news = read_ranked_news(
         connection,
-        BiggestEvents(dict.fromkeys(every, BIGGEST), period.first, period.last),
+        BiggestEvents(dict.fromkeys(domains, BIGGEST), period.first, period.last),
         viewer,
-        beside=[one for one in read_brand_events(connection, viewer, span) if one.domain in every],
+        beside=[
+            event
+            for event in read_brand_events(connection, viewer, span)
+            if event.domain in domains
+        ],
         adapt=partial(with_clients, rivals=rivals),
     )
     ranked, further = split_biggest(news.rows)
-    more = Counter(one.domain.name for one in further)
-    more.update(name for name, _kind in news.further.elements())
-    pages = max(1, -(-len(ranked) // _EVENTS))
+    extra_counts = Counter(row.domain.name for row in further)
+    extra_counts.update(name for name, _kind in news.further.elements())
+    pages = max(1, -(-len(ranked) // _PAGE_SIZE))
     page = min(page, pages)
-    [events] = news.detailed(ranked[(page - 1) * _EVENTS : page * _EVENTS])
-    minor = (one.domain.name for one in news.rows if is_minor(one))
-    changed = sorted({*more, *minor, *news.changed}, key=lambda name: (-more[name], name))
-    trends = read_trends(connection, compared[:_SIDE_BY_SIDE], period)
+    [events] = news.detailed(ranked[(page - 1) * _PAGE_SIZE : page * _PAGE_SIZE])
+    minor_domains = (row.domain.name for row in news.rows if is_minor(row))
+    changed = sorted(
+        {*extra_counts, *minor_domains, *news.changed}, key=lambda name: (-extra_counts[name], name)
+    )
+    trends = read_trends(connection, compared[:_MAX_CHARTS], period)
     opening = news.opening(row for row in ranked if row.domain in rivals)
     if opening is None and (leading := [row for row in ranked if not row.is_only_listed]):
         [[opening]] = news.detailed(leading[:1])
     return Overview(
         period=period,
-        listed=listed,
-        trends={domain: trends.get(domain) for domain in compared[:_SIDE_BY_SIDE]},
+        listed=list_offers,
+        trends={domain: trends.get(domain) for domain in compared[:_MAX_CHARTS]},
         events=[in_tense_of(period, row, is_over=is_over) for row in events],
         warnings=sum(map(is_warning, ranked)),
         page=page,
         pages=pages,
         is_unfinished=is_unfinished(connection, compared),
         opening=opening and in_tense_of(period, opening, is_over=is_over),
-        further={DomainName(name): more[name] for name in changed},
+        further={DomainName(name): extra_counts[name] for name in changed},
     )
 
 
 def is_list_unfinished(connection: Connection, list_id: int) -> bool:
     """Return `Overview.is_unfinished` alone, which is quick enough to be polled."""
-    return is_unfinished(connection, _compared(read_roles(connection, list_id)))
+    return is_unfinished(connection, _compared_domains(read_roles(connection, list_id)))
 
 
-def _read_first_offers(
-    connection: Connection, list_id: int, period: Period, viewer: int, *, most: int
+def _read_top_offers(
+    connection: Connection, list_id: int, period: Period, viewer: int, *, limit: int
 ) -> ListOffers:
+    """Return the top-ranked offers with their price charts, and counts of the other offers."""
     roles = read_roles(connection, list_id)
-    domains = _compared(roles)
+    domains = _compared_domains(roles)
     selection = OfferSelection(connection, domains, period, viewer, clients=roles.clients)
-    shops = read_main_offers(selection, domains[:_SIDE_BY_SIDE], 1)
-    listed = ListOffers(roles, (), len(roles.clients) + len(roles.rivals) - len(domains), shops)
-    if not (rows := selection.stories(most, roles.rivals)):
-        return listed
+    shops = read_main_offers(selection, domains[:_MAX_CHARTS], 1)
+    list_offers = ListOffers(
+        roles, (), len(roles.clients) + len(roles.rivals) - len(domains), shops
+    )
+    if not (rows := selection.stories(limit, roles.rivals)):
+        return list_offers
     offers = list(quote_offers(selection, [row for row in rows if row.is_story]))
-    in_ads = {
-        OfferInAd(one.domain.name, one.advertiser_id, one.creative_id, one.topic): one.first_day
-        for one in offers
+    first_days = {
+        OfferInAd(
+            offer.domain.name, offer.advertiser_id, offer.creative_id, offer.topic
+        ): offer.first_day
+        for offer in offers
     }
-    steps = read_steps(connection, in_ads, period.charted)
+    steps = read_steps(connection, first_days, period.charted)
     return replace(
-        listed,
+        list_offers,
         offers=offers,
         count=rows[0].offers,
         more=rows[0].stories - len(offers),
         of_rivals={OfferState(state): count for state, count in (rows[0].of_rivals or {}).items()},
-        steps={(key.domain, key.topic): own for key, own in steps.items()},
+        steps={(key.domain, key.topic): chart for key, chart in steps.items()},
     )
 
 
-def _compared(roles: Roles) -> Sequence[DomainName]:
+def _compared_domains(roles: Roles) -> Sequence[DomainName]:
     return [*roles.clients, *roles.rivals][:COMPARED]

@@ -1,4 +1,4 @@
-"""The days that a report is about."""
+"""The date range of a report or list overview, in the ad archive's time zone (Pacific time)."""
 
 from dataclasses import dataclass
 from datetime import date, datetime, timedelta
@@ -10,24 +10,24 @@ from ppcfetch.words import _, day
 
 MAX_DAYS = 366
 DAY = timedelta(days=1)
-_CHARTED = timedelta(weeks=13)
+_MIN_CHART_SPAN = timedelta(weeks=13)
 
 
 @dataclass(frozen=True, slots=True)
 class Period:
-    """Days of the archive, both ends included."""
+    """A range of days, both ends included."""
 
     first: date
     last: date
 
     @classmethod
     def until(cls, last: date) -> "Period":
-        """Return the days on which the ads were shown that are active on this one."""
+        """Return the 30 days ending on `last`: an ad shown in them counts as active on that day."""
         return cls(last - ACTIVE + DAY, last)
 
     @classmethod
     def month_until(cls, last: date) -> "Period":
-        """Return the days of a month up to this one."""
+        """Return the period from the first of the month to `last`."""
         return cls(last.replace(day=1), last)
 
     @classmethod
@@ -39,7 +39,7 @@ class Period:
     def parse(cls, first: str, last: str, today: date) -> "Period":
         """Return the period between two ISO dates. Raises: NotAllowedNow, which says why not.
 
-        The day after `today` is already today for readers further east, and stands for `today`.
+        The day after `today` is already today for readers further east, and is read as `today`.
         """
         try:
             period = cls(date.fromisoformat(first), date.fromisoformat(last))
@@ -71,23 +71,23 @@ class Period:
 
     @property
     def days(self) -> int:
-        """How long it is."""
+        """The number of days in the period."""
         return (self.last - self.first).days + 1
 
     @property
     def start(self) -> datetime:
-        """Its first moment."""
+        """The moment at which the first day begins."""
         return start_of(self.first)
 
     @property
     def after(self) -> date:
-        """The day that follows it."""
+        """The first day after the period."""
         return self.last + DAY
 
     @property
     def charted(self) -> "Period":
         """The days that its charts show: at least the 13 weeks up to its end."""
-        return Period(min(self.first, self.last - _CHARTED), self.last)
+        return Period(min(self.first, self.last - _MIN_CHART_SPAN), self.last)
 
     @property
     def before(self) -> "Period":
@@ -96,7 +96,7 @@ class Period:
 
     @property
     def values(self) -> dict[str, date]:
-        """With these, the domain page's `SUMS` count ads that ran and that began in the period."""
+        """The SQL parameters with which `SUMS` counts the ads that ran or began in the period."""
         return {"until": self.last} | dict.fromkeys(
             ("recent", "quiet", "quieter"), self.first - DAY
         )

@@ -1,7 +1,7 @@
-"""Find the offer that a pin stands for today.
+"""Find the current version of each offer that an author has pinned in a client report.
 
-A pin names an offer's topic. A new amount makes a new topic, and so do new rules for phrases, so a
-pin on "Sofas From £599" is followed to "Sofas From £549".
+A pin stores the offer's ID, its topic. The topic changes with the amount, and with new rules for
+phrases, so a pin on "Sofas From £599" has to be followed to "Sofas From £549".
 """
 
 import re
@@ -16,9 +16,10 @@ from ppcfetch.reporting.reports.offer_selection import OfferSelection
 from ppcfetch.tracking.phrases.postgres.phrase_store import read_phrases_by_key
 
 PIN = re.compile(r"([\w.-]{1,253})/running([1-9]\d{0,8}|0)", re.ASCII)
-"""The key of a pinned offer, with its domain and its topic."""
+"""Matches a pin such as `oak.example/running7`, and captures its domain and topic."""
 
-_SUCCESSORS = text(f"""
+# One row per pinned topic and topic that it became: the pinned topic itself first, then the newest.
+_SELECT_SUCCESSORS = text(f"""
 WITH RECURSIVE followed (pinned, topic) AS (
     SELECT pinned, pinned FROM unnest(CAST(:topics AS integer[])) AS pinned
     UNION
@@ -42,22 +43,22 @@ def select_pinned(
     selection: OfferSelection, domain: DomainName, pins: Collection[str]
 ) -> Mapping[str, Row[Any]]:
     """Return the current offer for each pin of a domain, unless that offer has ended."""
-    keys = {topic: key for (name, topic), key in _by_topic(pins).items() if name == domain.name}
+    keys = {topic: key for (name, topic), key in _parse_pins(pins).items() if name == domain.name}
     if not keys:
         return {}
-    values = {"domain": domain.name, "topics": list(keys), "last": selection.period.last}
-    successors = selection.connection.execute(_SUCCESSORS, values).all()
-    current = selection.find(domain, topics=[one.topic for one in successors])
+    parameters = {"domain": domain.name, "topics": list(keys), "last": selection.period.last}
+    successors = selection.connection.execute(_SELECT_SUCCESSORS, parameters).all()
+    current = selection.find(domain, topics=[row.topic for row in successors])
     rows = {row.topic: row for row in current}
     return {keys[pin]: rows[topic] for pin, topic in reversed(successors) if topic in rows}
 
 
 def quote_pins(connection: Connection, pins: Collection[str]) -> Mapping[str, str]:
-    """Return the words of pinned offers as they first were, if those are still stored."""
-    keys = _by_topic(pins)
+    """Return the original text of each pinned offer, by pin, if it is still stored."""
+    keys = _parse_pins(pins)
     phrases = read_phrases_by_key(connection, keys)
-    return {keys[one]: phrase.excerpt for one, phrase in phrases.items()}
+    return {keys[key]: phrase.excerpt for key, phrase in phrases.items()}
 
 
-def _by_topic(pins: Collection[str]) -> dict[tuple[str, int], str]:
-    return {(one[1], int(one[2])): one[0] for one in map(PIN.fullmatch, pins) if one}
+def _parse_pins(pins: Collection[str]) -> dict[tuple[str, int], str]:
+    return {(match[1], int(match[2])): match[0] for match in map(PIN.fullmatch, pins) if match}

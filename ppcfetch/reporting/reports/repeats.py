@@ -1,4 +1,7 @@
-"""Find an advertiser's withdrawn phrase in the ads and offers of a stored page."""
+"""Remove the ads and offers that repeat a withdrawn phrase from a stored report's HTML.
+
+If we withdraw a misread price, say, `clause_cuts` and `page_cuts` must not leave it in an example.
+"""
 
 import re
 from collections.abc import Mapping
@@ -13,7 +16,7 @@ ADS_AND_OFFERS = "(.//ul[@class='ads' or @class='newest'] | .//td/ul)/li[@data-r
 
 
 def says(words: str, phrase: str) -> bool:
-    """Return whether some words have a phrase. "From £5" is not in "From £50" or "From £5.99"."""
+    """Return whether a text contains a phrase. "From £5" is not in "From £50" or "From £5.99"."""
     pattern = rf"(?<![\da-z]){re.escape(phrase.removesuffix('…').strip())}(?![a-z]|[.,]?\d)"
     return bool(phrase and re.search(pattern, " ".join(words.split()), re.IGNORECASE))
 
@@ -26,7 +29,9 @@ def cut_repeated_phrase(
         return
     for entry in part.xpath(ADS_AND_OFFERS):
         words = " ".join(entry.xpath(".//text() | .//@alt"))
-        own = [claims[ground] for ground in grounds_of_part(entry) & claims.keys()]
-        shows_other_claim = any(other.phrase for other in own) and claim not in own
+        entry_claims = [claims[ground] for ground in grounds_of_part(entry) & claims.keys()]
+        shows_other_claim = (
+            any(other.phrase for other in entry_claims) and claim not in entry_claims
+        )
         if says(words, claim.phrase) and not shows_other_claim:
             entry.drop_tree()

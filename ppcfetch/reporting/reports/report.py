@@ -1,4 +1,9 @@
-"""Compare a client with its rivals. A report has a bounded size, however long the list is."""
+"""A client report's parameters (`Brief`), and the ad counts of the client and its rivals.
+
+`competitor_report` builds the full report on these counts. The simpler `Report` is shown only by
+legacy links: shared links from earlier releases, whose report is rebuilt on each visit. A report's
+size is bounded, however long the user's domain list is.
+"""
 
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field, replace
@@ -19,33 +24,33 @@ from ppcfetch.tracking.scope import followed_by, listed_for
 from ppcfetch.words import _
 
 COMPARED = 200
-"""Domains whose ads are counted: the client, and the rivals with the most stored ads."""
+"""Ads are counted for this many domains: the client, and the rivals with the most stored ads."""
 RIVALS = 8
-"""Those with the most ads in the period, which are in the chart and have a chapter."""
+"""This many rivals, those with the most ads in the period, are shown in detail."""
 NAMED = 20
-"""Unchecked domains that are named."""
+"""A report names at most this many unchecked domains."""
 MAX_TITLE, MAX_SENDER, MAX_COMMENT = 100, 100, 2_000
-"""In characters."""
+"""Length limits, in characters."""
 ARCHIVED = timedelta(days=365)
 """How long the archive keeps an ad after it was last shown."""
 
-_LISTED = f"""
+_REPORT_DOMAINS_SQL = f"""
 SELECT domain, ads, created_at, checked_at, coalesce(checked_at >= :start, false) AS is_known
 FROM ({followed_by(":user", "CAST(:list AS bigint)")}) listed LEFT JOIN domains USING (domain)
 WHERE since <= coalesce(CAST(:listed_by AS timestamptz), 'infinity')
     AND (domain = :client OR coalesce(domain = ANY(CAST(:rivals AS text[])), true))
 """
 
-_BASIS = text(f"""
+_COUNT_DOMAINS = text(f"""
 SELECT count(*) AS listed, count(*) FILTER (WHERE NOT is_known) AS unchecked,
     (array_agg(domain ORDER BY domain) FILTER (WHERE NOT is_known))[1 : {NAMED}] AS names,
     bool_or(domain = :client) AS has_client, now() AS made_at
-FROM ({_LISTED}) listed
+FROM ({_REPORT_DOMAINS_SQL}) listed
 """)
 
-_STANDINGS = text(f"""
+_COUNT_ADS = text(f"""
 SELECT domain, created_at, checked_at, counted.active, counted.new FROM (
-    SELECT * FROM ({_LISTED}) listed WHERE is_known
+    SELECT * FROM ({_REPORT_DOMAINS_SQL}) listed WHERE is_known
     ORDER BY domain = :client DESC, ads DESC, domain LIMIT {COMPARED}
 ) compared
 CROSS JOIN LATERAL (
@@ -55,16 +60,16 @@ CROSS JOIN LATERAL (
 ORDER BY counted.active DESC, domain
 """)
 
-_BEFORE = text(f"""
+_COUNT_EARLIER_ADS = text(f"""
 SELECT domain, counted.active FROM unnest(CAST(:domains AS text[])) AS asked (domain)
 CROSS JOIN LATERAL (
     SELECT {SUMS} FROM ad_days WHERE domain = asked.domain AND advertiser_id = '' AND day > :quiet
 ) counted
 """)
 
-_NAMED = text(f"SELECT domain FROM ({_LISTED}) listed")
+_SELECT_DOMAINS = text(f"SELECT domain FROM ({_REPORT_DOMAINS_SQL}) listed")
 
-_NOT_LISTED = text(f"""
+_SELECT_UNLISTED_RIVALS = text(f"""
 SELECT unnest(CAST(:rivals AS text[]))
 EXCEPT SELECT domain FROM ({listed_for(":user")}) listed WHERE list_id = :list
 """)
@@ -72,21 +77,21 @@ EXCEPT SELECT domain FROM ({listed_for(":user")}) listed WHERE list_id = :list
 
 @dataclass(frozen=True, slots=True)
 class Brief:
-    """What a report is to be about."""
+    """The parameters of a report: client, rivals, period, and the author's choices in the form."""
 
     user_id: int
-    """Its author, whose verdicts it shows."""
+    """The author, whose verdicts (own account, partner, somebody else) apply to advertisers."""
     list_id: int
     client: DomainName
     period: Period
     listed_by: datetime | None = None
-    """Domains that joined the list later are left out."""
+    """When the report's link was created, if any. Domains added to the list later are left out."""
     rivals: Sequence[DomainName] | None = None
-    """None stands for all other domains of the list, as in links of earlier releases."""
+    """None means all other domains of the list, as in legacy links."""
     sender: str = ""
     comment: str = ""
     with_changes: bool = True
-    """Whether it is a `CompetitorReport`. Links of earlier releases stay a `Report`."""
+    """Whether to build a `CompetitorReport`. The oldest legacy links keep showing a `Report`."""
     title: str = ""
     saved: Sequence[SavedAd] = ()
     """The ticked saved ads, with the notes that the client is to read."""
@@ -97,22 +102,21 @@ class Brief:
     unticked: Collection[str] = ()
     """The keys of the rows about rivals that are left out."""
     ticked: Collection[str] | None = None
-    """The keys of the unconfirmed rows that are let in. Links of earlier releases have all."""
+    """The keys of the opt-in rows that are included. None (legacy) includes all unconfirmed
+    rows."""
     with_acts: bool = True
-    """Whether it lists launches, stops and the like, and the offers in most ads.
+    """Whether to list launches, stops and the like, and the most advertised offers.
 
-    Links of earlier releases do not, and have the lowest prices.
-    """
+    False in older legacy links, which show the lowest prices instead."""
     edits: Edits = field(default_factory=Edits)
     is_concise: bool = True
-    """Whether a rival has three rows with their ads, and only its main offers.
+    """Whether each rival gets three rows with their ads, and only its main offers.
 
-    Links of earlier releases keep six rows and the newest ads, and get no row for many prices.
-    """
+    False in older legacy links: six rows, the newest ads, and no summary row for price changes."""
 
     @property
     def values(self) -> dict[str, object]:
-        """Whose report it is and whom it names, for statements."""
+        """The author, list, client and rivals as SQL parameters."""
         return {
             "user": self.user_id,
             "list": self.list_id,
@@ -123,7 +127,7 @@ class Brief:
 
 @dataclass(frozen=True, slots=True)
 class Standing:
-    """A domain's ads in the period."""
+    """How many ads a domain ran in the period, and how many of them were new."""
 
     domain: DomainName
     checked_at: datetime
@@ -131,59 +135,62 @@ class Standing:
     new: int
     chapter: Chapter | None
     before: int | None = None
-    """Its ads in the period before; None if the archive had dropped some before we first looked."""
+    """The previous period's ad count; None if ads may have expired before we tracked the domain."""
 
 
 @dataclass(frozen=True, slots=True)
 class Report:
-    """What a client reads."""
+    """The ad counts of a client and its rivals, optionally with a chapter about each domain."""
 
     brief: Brief
     made_at: datetime
     standings: Sequence[Standing]
-    """The most ads first."""
+    """One entry per compared domain, by descending ad count."""
     listed: int
+    """The number of domains that the report covers, checked or not."""
     unchecked: int
-    """Domains without a complete check since the period began. They have no standing."""
+    """How many domains have no counts, for want of a complete check since the period began."""
     unchecked_names: Sequence[DomainName]
 
     @property
     def client(self) -> Standing | None:
-        """The client's standing, None if it is unchecked."""
-        return next((one for one in self.standings if one.domain == self.brief.client), None)
+        """The client's ad counts, or None if the client is unchecked."""
+        return next((entry for entry in self.standings if entry.domain == self.brief.client), None)
 
 
 def read_report(connection: Connection, brief: Brief) -> Report:
-    """Return a report. Raises: NotAllowedNow if it names a domain that its list lacks."""
+    """Return a report with chapters. Raises: NotAllowedNow if a domain is not in the list."""
     report = read_standings(connection, brief)
-    rivals = [one.domain for one in report.standings if one.domain != brief.client][:RIVALS]
+    rivals = [entry.domain for entry in report.standings if entry.domain != brief.client][:RIVALS]
     standings = [
-        replace(one, chapter=read_chapter(connection, one.domain, brief.period, brief.user_id))
-        if one.domain in {brief.client, *rivals}
-        else one
-        for one in report.standings
+        replace(entry, chapter=read_chapter(connection, entry.domain, brief.period, brief.user_id))
+        if entry.domain in {brief.client, *rivals}
+        else entry
+        for entry in report.standings
     ]
     return replace(report, standings=standings)
 
 
 def read_standings(connection: Connection, brief: Brief) -> Report:
-    """Return the same without chapters."""
-    values = {
+    """Return a report with only the ad counts, and no chapters. Raises: NotAllowedNow."""
+    parameters = {
         **brief.values,
         "listed_by": brief.listed_by,
         "start": start_of(brief.period.first),
         **brief.period.values,
     }
-    basis = connection.execute(_BASIS, values).one()
-    if not basis.has_client:
+    summary = connection.execute(_COUNT_DOMAINS, parameters).one()
+    if not summary.has_client:
         raise not_listed(brief.client)
     if brief.listed_by is None:
         require_rivals(connection, brief)
-    rows = connection.execute(_STANDINGS, values).all()
+    rows = connection.execute(_COUNT_ADS, parameters).all()
     earlier = brief.period.before
-    known = [row.domain for row in rows if row.created_at - ARCHIVED <= start_of(earlier.first)]
-    found = connection.execute(_BEFORE, {"domains": known, **earlier.values})
-    before = {row.domain: row.active for row in found}
+    comparable = [
+        row.domain for row in rows if row.created_at - ARCHIVED <= start_of(earlier.first)
+    ]
+    earlier_rows = connection.execute(_COUNT_EARLIER_ADS, {"domains": comparable, **earlier.values})
+    earlier_counts = {row.domain: row.active for row in earlier_rows}
     standings = [
         Standing(
             DomainName(row.domain),
@@ -191,31 +198,31 @@ def read_standings(connection: Connection, brief: Brief) -> Report:
             row.active,
             row.new,
             None,
-            before.get(row.domain),
+            earlier_counts.get(row.domain),
         )
         for row in rows
     ]
-    names = [DomainName(name) for name in basis.names or ()]
-    return Report(brief, basis.made_at, standings, basis.listed, basis.unchecked, names)
+    names = [DomainName(name) for name in summary.names or ()]
+    return Report(brief, summary.made_at, standings, summary.listed, summary.unchecked, names)
 
 
 def read_shown_saved(connection: Connection, brief: Brief) -> Sequence[SavedAd]:
     """Return the ticked saved ads, except those of a rival that has left the list."""
-    named = read_named(connection, brief) if brief.saved else set()
-    return [one for one in brief.saved if one.domain.name in named]
+    domains = read_named(connection, brief) if brief.saved else set()
+    return [ad for ad in brief.saved if ad.domain.name in domains]
 
 
 def read_named(connection: Connection, brief: Brief) -> set[str]:
     """Return the client and those rivals of a report that have not left the list."""
-    values = brief.values | {"listed_by": brief.listed_by, "start": brief.period.start}
-    return set(connection.scalars(_NAMED, values))
+    parameters = brief.values | {"listed_by": brief.listed_by, "start": brief.period.start}
+    return set(connection.scalars(_SELECT_DOMAINS, parameters))
 
 
 def require_rivals(connection: Connection, brief: Brief) -> None:
     """Make sure that the rivals are in the list, and not too many. Raises: NotAllowedNow."""
     if len(brief.rivals or ()) >= COMPARED:
         raise NotAllowedNow(_("Choose at most {} rivals.").format(COMPARED - 1))
-    if missing := connection.scalar(_NOT_LISTED, brief.values):
+    if missing := connection.scalar(_SELECT_UNLISTED_RIVALS, brief.values):
         raise not_listed(DomainName(missing))
 
 

@@ -1,7 +1,7 @@
-"""Ads that the editors of a list have saved, each with a note. Nobody else sees them.
+"""Bookmark ads in a domain list, each with a note, for use as examples in client reports.
 
-A team's notes outlast their author's account. Somebody who inherits a list that was merely shared
-gets none of them.
+Only the list's editors see saved ads. A team's notes survive the deletion of their author's
+account, but a user who inherits a list that was merely shared gets none of them.
 """
 
 from collections.abc import Sequence
@@ -21,33 +21,33 @@ from ppcfetch.tracking.scope import editable_by, listed_for
 from ppcfetch.words import _
 
 MAX_NOTE = 500
-"""In characters."""
+"""The length limit of a note, in characters."""
 MAX_SAVED = 200
-"""In one list."""
+"""A list can hold this many saved ads."""
 
-_THE_AD = "advertiser_id = :advertiser AND creative_id = :creative"
+_MATCH_AD_SQL = "advertiser_id = :advertiser AND creative_id = :creative"
 
-_OF_LIST = text(f"""
+_SELECT_SAVED_ADS = text(f"""
 SELECT saved_ads.*, email FROM saved_ads LEFT JOIN users ON users.id = saved_ads.user_id
 WHERE list_id = :list AND list_id IN (SELECT id FROM ({editable_by(":user")}) edited)
 ORDER BY saved_ads.id DESC
 """)
 
-_PLACES = text(f"""
+_SELECT_EDITABLE_LISTS = text(f"""
 SELECT edited.id, name, note FROM ({editable_by(":user")}) edited
-LEFT JOIN saved_ads ON list_id = edited.id AND {_THE_AD}
+LEFT JOIN saved_ads ON list_id = edited.id AND {_MATCH_AD_SQL}
 ORDER BY EXISTS (
     SELECT FROM ({listed_for(":user")}) listed
     WHERE listed.list_id = edited.id AND listed.domain = ANY(CAST(:domains AS text[]))
 ) DESC, name, edited.id
 """)
 
-_HELD = text(f"""
-SELECT count(*) AS ads, bool_or({_THE_AD}) AS has_it FROM saved_ads WHERE list_id = :list
+_COUNT_SAVED_ADS = text(f"""
+SELECT count(*) AS ads, bool_or({_MATCH_AD_SQL}) AS has_it FROM saved_ads WHERE list_id = :list
 """)
 
-# The archive may list one ad under several domains. One that is in the list comes first.
-_SAVE = text(f"""
+# The archive may list one ad under several domains. Prefer a domain that is in the list.
+_INSERT_SAVED_AD = text(f"""
 INSERT INTO saved_ads (list_id, domain, advertiser_id, creative_id, note, user_id)
 SELECT :list, seen.domain, :advertiser, :creative, :note, :user
 FROM unnest(CAST(:domains AS text[])) WITH ORDINALITY AS seen (domain, place)
@@ -55,17 +55,17 @@ LEFT JOIN ({listed_for(":user")}) listed ON listed.list_id = :list AND listed.do
 ORDER BY listed.domain IS NULL, place LIMIT 1
 """)
 
-_CHANGE = text(f"""
+_UPDATE_NOTE = text(f"""
 UPDATE saved_ads SET note = :note, user_id = CASE WHEN note = :note THEN user_id ELSE :user END
-WHERE list_id = :list AND {_THE_AD}
+WHERE list_id = :list AND {_MATCH_AD_SQL}
 """)
 
-_REMOVE = text(f"DELETE FROM saved_ads WHERE list_id = :list AND {_THE_AD}")
+_DELETE_SAVED_AD = text(f"DELETE FROM saved_ads WHERE list_id = :list AND {_MATCH_AD_SQL}")
 
 
 @dataclass(frozen=True, slots=True)
 class SavedAd:
-    """An ad in a list, and what an editor says about it."""
+    """An ad saved to a list, with an editor's note."""
 
     id: int
     domain: DomainName
@@ -78,18 +78,18 @@ class SavedAd:
 
     @property
     def key(self) -> tuple[str, str, str]:
-        """The ad's place among the stored ads."""
+        """The key that identifies the ad in the `ads` table."""
         return self.domain.name, self.advertiser_id, self.creative_id
 
 
 @dataclass(frozen=True, slots=True)
 class Place:
-    """A list that a person can save an ad to."""
+    """A list that a user can save an ad to."""
 
     list_id: int
     name: str
     note: str | None
-    """None unless the ad is saved there."""
+    """The ad's note in this list, or None if the ad is not saved there."""
 
 
 class SavedAds:
@@ -99,68 +99,77 @@ class SavedAds:
         self._engine = engine
 
     def of_list(self, list_id: int, user_id: int) -> Sequence[SavedAd]:
-        """Return the ads of a list, newest first; none unless the person edits it."""
+        """Return the ads of a list, newest first; none unless the user can edit it."""
         with translated(), self._engine.connect() as connection:
             return read_saved(connection, list_id, user_id)
 
     def places_for(self, ad: AdPage, user_id: int) -> Sequence[Place]:
-        """Return the lists that a person edits, first those that have a domain of the ad."""
+        """Return the lists that a user can edit, starting with those that have the ad's domain."""
         with translated(), self._engine.connect() as connection:
-            return [Place(*row) for row in connection.execute(_PLACES, _values(ad, user_id))]
+            return [
+                Place(*row)
+                for row in connection.execute(_SELECT_EDITABLE_LISTS, _ad_parameters(ad, user_id))
+            ]
 
     def save(self, list_id: int, user_id: int, ad: AdPage, note: str) -> None:
         """Add an ad to a list. Raises: NotFound, NotAllowedNow."""
-        values = _values(ad, user_id) | {"list": list_id, "note": _parse_note(note)}
+        parameters = _ad_parameters(ad, user_id) | {"list": list_id, "note": _parse_note(note)}
         with translated(), self._engine.begin() as connection:
             require_editor(connection, list_id, user_id)
-            held = connection.execute(_HELD, values).one()
-            if held.has_it:
+            existing = connection.execute(_COUNT_SAVED_ADS, parameters).one()
+            if existing.has_it:
                 raise NotAllowedNow(_("This ad is already saved to that list."))
-            if held.ads >= MAX_SAVED:
+            if existing.ads >= MAX_SAVED:
                 sentence = _("That list already has {} saved ads. Remove one first.")
                 raise NotAllowedNow(sentence.format(MAX_SAVED))
-            connection.execute(_SAVE, values)
-            log_edit(connection, list_id, user_id, f"saved the ad {values['creative']}")
+            connection.execute(_INSERT_SAVED_AD, parameters)
+            log_edit(connection, list_id, user_id, f"saved the ad {parameters['creative']}")
 
     def change_note(self, list_id: int, user_id: int, ad: AdPage, note: str) -> None:
         """Replace the note of a saved ad. Raises: NotFound, NotAllowedNow."""
-        values = _values(ad, user_id) | {"list": list_id, "note": _parse_note(note)}
+        parameters = _ad_parameters(ad, user_id) | {"list": list_id, "note": _parse_note(note)}
         with translated(), self._engine.begin() as connection:
             require_editor(connection, list_id, user_id)
-            if not connection.execute(_CHANGE, values).rowcount:
+            if not connection.execute(_UPDATE_NOTE, parameters).rowcount:
                 raise NotAllowedNow(_("This ad is no longer saved to that list."))
-            log_edit(connection, list_id, user_id, f"changed the note on {values['creative']}")
+            log_edit(connection, list_id, user_id, f"changed the note on {parameters['creative']}")
 
     def remove(self, list_id: int, user_id: int, ad: AdPage) -> None:
         """Take an ad out of a list, and so out of its reports. Raises: NotFound, NotAllowedNow."""
-        values = _values(ad, user_id) | {"list": list_id}
+        parameters = _ad_parameters(ad, user_id) | {"list": list_id}
         with translated(), self._engine.begin() as connection:
             require_editor(connection, list_id, user_id)
-            if connection.execute(_REMOVE, values).rowcount:
-                log_edit(connection, list_id, user_id, f"removed the saved ad {values['creative']}")
+            if connection.execute(_DELETE_SAVED_AD, parameters).rowcount:
+                log_edit(
+                    connection, list_id, user_id, f"removed the saved ad {parameters['creative']}"
+                )
 
 
 def read_saved(connection: Connection, list_id: int, user_id: int) -> Sequence[SavedAd]:
-    """Return `SavedAds.of_list` on a connection that may read notes."""
-    return [_saved(row) for row in connection.execute(_OF_LIST, {"list": list_id, "user": user_id})]
+    """Like `SavedAds.of_list`, on an existing connection whose database role may read notes."""
+    return [
+        _saved_ad_from_row(row)
+        for row in connection.execute(_SELECT_SAVED_ADS, {"list": list_id, "user": user_id})
+    ]
 
 
-def _saved(row: Row[Any]) -> SavedAd:
+def _saved_ad_from_row(row: Row[Any]) -> SavedAd:
     domain = DomainName(row.domain)
     return SavedAd(
         row.id, domain, row.advertiser_id, row.creative_id, row.note, row.saved_at, row.email
     )
 
 
-def _values(page: AdPage, user_id: int) -> dict[str, object]:
-    sightings = sorted(
-        [page.newest, *page.sightings], key=lambda one: bool(one.domain.advertiser_id)
+def _ad_parameters(page: AdPage, user_id: int) -> dict[str, object]:
+    """Return an ad's SQL parameters. In `domains`, real domains precede advertiser IDs."""
+    copies = sorted(
+        [page.newest, *page.sightings], key=lambda copy: bool(copy.domain.advertiser_id)
     )
     return {
         "user": user_id,
         "advertiser": page.newest.ad.advertiser_id,
         "creative": page.newest.ad.creative_id,
-        "domains": [one.domain.name for one in sightings],
+        "domains": [copy.domain.name for copy in copies],
     }
 
 

@@ -8,7 +8,7 @@ from ppcfetch.tracking.news.event import Event
 
 
 def in_tense_of(period: Period, row: Event, *, is_over: bool = False) -> Event:
-    """Return a detailed row in the past tense, if the period ended before yesterday.
+    """Flag a news row and its nested rows as past tense, if the period ended before yesterday.
 
     `is_over` says that the reader's date has passed the period, as on the 1st of the next month.
     """

@@ -1,4 +1,7 @@
-"""How many ads of a domain were active, week by week, up to the end of a period."""
+"""Count each domain's active ads week by week, for list overviews and client reports.
+
+An ad is active on a day if it was shown within the 30 days up to that day.
+"""
 
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
@@ -15,12 +18,12 @@ from ppcfetch.tracking.news.reading.takedowns import read_removal_days, read_tak
 
 _WEEK = timedelta(days=7)
 
-_CHECKED = text("""
+_SELECT_CHECKED_DOMAINS = text("""
 SELECT domain, checked_at FROM domains
 WHERE domain = ANY(CAST(:domains AS text[])) AND checked_at >= :start
 """)
 
-_DAYS = text("""
+_SELECT_DAILY_COUNTS = text("""
 SELECT asked.domain, counted.*
 FROM unnest(CAST(:domains AS text[])) AS asked (domain)
 CROSS JOIN LATERAL (
@@ -35,9 +38,9 @@ class Trend:
     """A domain's figures for a period."""
 
     weeks: Sequence[tuple[date, int]]
-    """Active ads on the last day that is known, and on the same weekday of the weeks before."""
+    """(day, active ads) at weekly intervals, oldest first, ending on the last day with data."""
     new: int
-    """Ads that were first shown in the period."""
+    """How many ads were first shown in the period."""
     is_taken_down: bool
 
     @property
@@ -51,21 +54,23 @@ def read_trends(
 ) -> Mapping[DomainName, Trend]:
     """Return the trends over `period.charted` of the domains checked since the period began."""
     names = [domain.name for domain in domains]
-    rows = connection.execute(_CHECKED, {"domains": names, "start": period.start})
-    checked = {row.domain: min(archive_day(row.checked_at), period.last) for row in rows}
+    rows = connection.execute(_SELECT_CHECKED_DOMAINS, {"domains": names, "start": period.start})
+    last_days = {row.domain: min(archive_day(row.checked_at), period.last) for row in rows}
     first = period.charted.first
     days = defaultdict(list)
-    counted = connection.execute(_DAYS, {"domains": list(checked), "after": first - ACTIVE})
-    for domain, day, started, ended in counted:
+    daily_rows = connection.execute(
+        _SELECT_DAILY_COUNTS, {"domains": list(last_days), "after": first - ACTIVE}
+    )
+    for domain, day, started, ended in daily_rows:
         days[domain].append((day, started, ended))
-    taken_down = {one.domain.name: one.day for one in read_takedowns(connection, checked)}
-    removed = read_removal_days(connection, checked)
+    taken_down = {event.domain.name: event.day for event in read_takedowns(connection, last_days)}
+    removed = read_removal_days(connection, last_days)
     trends = {}
-    for name, last in checked.items():
+    for name, last in last_days.items():
         weeks = [last - back * _WEEK for back in range((last - first) // _WEEK, -1, -1)]
-        gone = removed.get(name, date.max)
+        removed_on = removed.get(name, date.max)
         trends[DomainName(name)] = Trend(
-            weeks=[(day, _active_on(day, days[name], gone)) for day in weeks],
+            weeks=[(day, _active_on(day, days[name], removed_on)) for day in weeks],
             new=sum(
                 started for day, started, _ in days[name] if period.first <= day <= period.last
             ),
@@ -75,9 +80,12 @@ def read_trends(
 
 
 def _active_on(day: date, days: Sequence[tuple[date, int, int]], taken_down: date) -> int:
-    """Count like `figures.SUMS`: what was shown lately, less what began later."""
-    quiet = AsOf(day, day, taken_down if taken_down <= day else None).quiet
+    """Count like `figures.SUMS`: ads last shown after the cutoff, minus ads begun after `day`.
+
+    Each entry of `days` is (date, ads first shown, ads last shown).
+    """
+    cutoff = AsOf(day, day, taken_down if taken_down <= day else None).quiet
     active = 0
     for when, started, ended in days:
-        active += (ended if when > quiet else 0) - (started if when > day else 0)
+        active += (ended if when > cutoff else 0) - (started if when > day else 0)
     return active

@@ -1,4 +1,4 @@
-"""Text that people type for their clients. Too long a text is refused, and never cut."""
+"""Clean and validate the text that users type into reports. Long text is rejected, not cut."""
 
 import re
 import unicodedata
@@ -6,15 +6,15 @@ import unicodedata
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.words import number
 
-_FLAG = "\U0001f3f4[\U000e0030-\U000e0039\U000e0061-\U000e007a]{3,7}\U000e007f"
-"""The emoji of a region such as Scotland, which is spelled with otherwise invisible letters."""
-_UNWANTED = re.compile(
-    f"({_FLAG})|[\x00-\x1f\x7f-\x9f\u200b\u202a-\u202e\u2061-\u206f\ufeff\ufff9-\ufffb"
+_FLAG_PATTERN = "\U0001f3f4[\U000e0030-\U000e0039\U000e0061-\U000e007a]{3,7}\U000e007f"
+"""Matches a regional flag emoji such as Scotland's, whose invisible tag characters must be kept."""
+_CONTROL_PATTERN = re.compile(
+    f"({_FLAG_PATTERN})|[\x00-\x1f\x7f-\x9f\u200b\u202a-\u202e\u2061-\u206f\ufeff\ufff9-\ufffb"
     "\U000e0000-\U000e007f]"
 )
-"""Control characters, also those that override direction. Direction marks and joiners stay."""
-_SPACES = re.compile(r"[ \t]+")
-_MARKS = {
+"""Matches control characters and direction overrides, but not direction marks or joiners."""
+_SPACES_PATTERN = re.compile(r"[ \t]+")
+_DIRECTION_MARKS = {
     "\N{LEFT-TO-RIGHT MARK}": "ltr",
     "\N{RIGHT-TO-LEFT MARK}": "rtl",
     "\N{ARABIC LETTER MARK}": "rtl",
@@ -23,11 +23,11 @@ _DIRECTIONS = {"L": "ltr", "R": "rtl", "AL": "rtl"}
 
 
 def clean_lines(typed: str) -> str:
-    """Return a text with its line breaks, no-break spaces and emoji, without control characters."""
-    lines = (_UNWANTED.sub(r"\1", line.replace("\t", " ")) for line in typed.splitlines())
-    words = "\n".join(_SPACES.sub(" ", line).strip() for line in lines).strip()
-    is_blank = all(one in _MARKS or one.isspace() for one in words)
-    return "" if is_blank else unicodedata.normalize("NFC", words)
+    """Strip control characters and extra spaces, keeping line breaks, no-break spaces and emoji."""
+    lines = (_CONTROL_PATTERN.sub(r"\1", line.replace("\t", " ")) for line in typed.splitlines())
+    text = "\n".join(_SPACES_PATTERN.sub(" ", line).strip() for line in lines).strip()
+    is_blank = all(char in _DIRECTION_MARKS or char.isspace() for char in text)
+    return "" if is_blank else unicodedata.normalize("NFC", text)
 
 
 def clean_line(typed: str) -> str:
@@ -36,18 +36,18 @@ def clean_line(typed: str) -> str:
 
 
 def parse_lines(typed: str, longest: int, refusal: str) -> str:
-    """Return a text with its line breaks, and without control characters.
+    """Clean a multi-line text, and check that it has at most `longest` characters.
 
-    Raises: NotAllowedNow with `refusal`, which is given the length and the limit.
+    Raises: NotAllowedNow with `refusal.format(length, limit)`.
     """
-    words = clean_lines(typed)
-    if len(words) > longest:
-        raise NotAllowedNow(refusal.format(number(len(words)), number(longest)))
-    return words
+    text = clean_lines(typed)
+    if len(text) > longest:
+        raise NotAllowedNow(refusal.format(number(len(text)), number(longest)))
+    return text
 
 
 def parse_line(typed: str, longest: int, refusal: str) -> str:
-    """Return the same on one line."""
+    """Like `parse_lines`, but join the text into one line."""
     return parse_lines(clean_line(typed), longest, refusal)
 
 
@@ -56,10 +56,10 @@ def direction_of(line: str) -> str:
 
     The first letter alone would mislead, since a Hebrew sentence may begin with a Latin brand.
     """
-    if line[:1] in _MARKS:
-        return _MARKS[line[0]]
-    words = [found for word in line.split() if (found := _first_direction(word))]
-    return max(dict.fromkeys(words), key=words.count, default="ltr")
+    if line[:1] in _DIRECTION_MARKS:
+        return _DIRECTION_MARKS[line[0]]
+    directions = [direction for word in line.split() if (direction := _first_direction(word))]
+    return max(dict.fromkeys(directions), key=directions.count, default="ltr")
 
 
 def _first_direction(word: str) -> str | None:

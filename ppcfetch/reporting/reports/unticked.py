@@ -1,4 +1,10 @@
-"""Keep what an author has unticked out of a report's charts, quotations and newest ads too."""
+"""Keep the news that an author has excluded from a client report out of its other sections too.
+
+The author unticks rows, offers and ads by key, such as `oak.example/event12`. An unticked price cut
+or launch must not reappear in a chart, a quotation or a sample ad, so `competitor_report` filters
+those here. An act is a launch, stop or similar change in the number of ads; a topic is an offer's
+ID.
+"""
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -22,7 +28,8 @@ from ppcfetch.tracking.phrases.keys import key_of
 from ppcfetch.tracking.phrases.phrase import GAP, JOINT
 from ppcfetch.words import plain
 
-_OFFERS = text("""
+# One row per offer in each version of the given ads.
+_SELECT_AD_OFFERS = text("""
 SELECT domain, creative_id, replaced_on IS NULL AS is_current, offer.*
 FROM unnest(CAST(:domains AS text[]), CAST(:advertisers AS text[]), CAST(:creatives AS text[]))
     AS asked (domain, advertiser_id, creative_id)
@@ -34,21 +41,21 @@ CROSS JOIN LATERAL (
 ) offer
 """)
 
-_FACE = "headline, description, picture_text, picture, look"
+_CONTENT_COLUMNS = "headline, description, picture_text, picture, look"
 
-_UNTICKED_ADS = text(f"""
+_SELECT_AD_CONTENT = text(f"""
 SELECT asked.domain, asked.creative_id, said.*
 FROM unnest(CAST(:domains AS text[]), CAST(:creatives AS text[])) AS asked (domain, creative_id)
 CROSS JOIN LATERAL (
-    SELECT {_FACE}, jsonb_path_query_array(earlier, '$[*].headline') AS earlier_headlines
+    SELECT {_CONTENT_COLUMNS}, jsonb_path_query_array(earlier, '$[*].headline') AS earlier_headlines
     FROM ad_content WHERE creative_id = asked.creative_id AND domain = asked.domain OFFSET 0
 ) said
 ORDER BY asked.creative_id
 """)
 
-_LAUNCHED_ADS = text(f"""
+_SELECT_LAUNCH_CONTENT = text(f"""
 SELECT DISTINCT said.* FROM ads CROSS JOIN LATERAL (
-    SELECT {_FACE}, CAST('[]' AS jsonb) AS earlier_headlines FROM ad_content
+    SELECT {_CONTENT_COLUMNS}, CAST('[]' AS jsonb) AS earlier_headlines FROM ad_content
     WHERE (domain, advertiser_id, creative_id) = (ads.domain, ads.advertiser_id, ads.creative_id)
     OFFSET 0
 ) said
@@ -58,33 +65,40 @@ WHERE domain = :domain AND format = ANY(CAST(:formats AS smallint[]))
 
 
 def key_of_ad(stored: StoredAd) -> str:
-    """Return the name of an ad for an author who unticks it."""
+    """Return the key under which an author unticks an ad."""
     return f"{stored.domain.name}/{stored.ad.creative_id}"
 
 
 def read_repeats(
     connection: Connection, ads: Sequence[StoredAd], unticked: Collection[str]
 ) -> Mapping[str, str]:
-    """Return the keys of the ads that repeat an unticked ad, each with the key of that ad."""
-    shown = {one.domain.name for one in ads}
-    asked = [(domain, rest) for domain, _, rest in (key.partition("/") for key in unticked)]
-    asked = [one for one in asked if one[0] in shown]
-    values = {"domains": [one[0] for one in asked], "creatives": [one[1] for one in asked]}
-    rows = connection.execute(_UNTICKED_ADS, values) if asked else ()
+    """Map the key of each ad that duplicates an unticked ad to the unticked ad's key."""
+    domains = {ad.domain.name for ad in ads}
+    pairs = [(domain, suffix) for domain, _, suffix in (key.partition("/") for key in unticked)]
+    pairs = [pair for pair in pairs if pair[0] in domains]
+    parameters = {"domains": [pair[0] for pair in pairs], "creatives": [pair[1] for pair in pairs]}
+    rows = connection.execute(_SELECT_AD_CONTENT, parameters) if pairs else ()
     return {
-        key_of_ad(one): f"{row.domain}/{row.creative_id}"
+        key_of_ad(ad): f"{row.domain}/{row.creative_id}"
         for row in rows
-        for one in ads
-        if one.domain.name == row.domain and key_of_ad(one) not in unticked and _repeats(one, row)
+        for ad in ads
+        if ad.domain.name == row.domain and key_of_ad(ad) not in unticked and _is_duplicate(ad, row)
     }
 
 
-def _repeats(stored: StoredAd, other: Row[Any]) -> bool:
-    """Return whether an ad has the words or the picture of another. All text ads look alike."""
+def _is_duplicate(stored: StoredAd, other: Row[Any]) -> bool:
+    """Return whether two ads have the same text, or the same or a similar picture.
+
+    Perceptual hashes (`look`) are not compared for text ads, whose screenshots all look alike.
+    """
     content, words = stored.content, stored.content.words
-    said = words.headline or words.description or content.picture_text
-    known = [other.headline or other.description, other.picture_text, *other.earlier_headlines]
-    if said and headline_key(said) in map(headline_key, filter(None, known)):
+    ad_text = words.headline or words.description or content.picture_text
+    other_texts = [
+        other.headline or other.description,
+        other.picture_text,
+        *other.earlier_headlines,
+    ]
+    if ad_text and headline_key(ad_text) in map(headline_key, filter(None, other_texts)):
         return True
     if content.picture and content.picture.hash == other.picture:
         return True
@@ -95,7 +109,7 @@ def _repeats(stored: StoredAd, other: Row[Any]) -> bool:
 
 @dataclass(frozen=True)
 class Unticked:
-    """The keys that a report leaves out, with all rows and acts that those keys may name."""
+    """A filter for a report: the excluded keys, and all rows and acts that they may refer to."""
 
     keys: Collection[str]
     changes: Sequence[Changes]
@@ -105,26 +119,36 @@ class Unticked:
         """Return whether the row of a launch, a stop or the like is left out."""
         key = f"{act.domain.name}/event{act.id}"
         return key in self.keys or any(
-            key in row.former_keys for row in self._rows.get(act.domain, ())
+            key in row.former_keys for row in self._hidden_rows.get(act.domain, ())
         )
 
     def sift(self, connection: Connection, ads: Sequence[StoredAd]) -> Sequence[StoredAd]:
         """Return the ads that show no offer, message or launch that is left out."""
         if not self.keys:
             return ads
-        keys = [(one.domain.name, one.ad.advertiser_id, one.ad.creative_id) for one in ads]
-        hidden = {one.creative_id for one in self._read_offers(connection, keys) if one.is_current}
-        hidden.update(one.ad.creative_id for one in self._read_launched(connection, ads))
-        return [one for one in ads if not (one.ad.creative_id in hidden or self._is_quoted(one))]
+        keys = [
+            (stored.domain.name, stored.ad.advertiser_id, stored.ad.creative_id) for stored in ads
+        ]
+        hidden = {
+            row.creative_id for row in self._read_hidden_offers(connection, keys) if row.is_current
+        }
+        hidden.update(stored.ad.creative_id for stored in self._read_launched(connection, ads))
+        return [
+            stored
+            for stored in ads
+            if not (stored.ad.creative_id in hidden or self._is_quoted(stored))
+        ]
 
     def shorten_quotes(self, connection: Connection, shops: Sequence[Shop]) -> Sequence[Shop]:
         """Return shops whose offers quote no other offer that is left out.
 
         Without its price, "Sofas From £599 - Free Delivery" becomes "… - Free Delivery".
         """
-        offers = (one.offer for shop in shops for one in shop.offers)
-        ads = {(one.domain.name, one.advertiser_id, one.creative_id) for one in offers}
-        hidden = {(one.creative_id, plain(one.text)) for one in self._read_offers(connection, ads)}
+        offers = (current.offer for shop in shops for current in shop.offers)
+        ads = {(offer.domain.name, offer.advertiser_id, offer.creative_id) for offer in offers}
+        hidden = {
+            (row.creative_id, plain(row.text)) for row in self._read_hidden_offers(connection, ads)
+        }
 
         def shorten(current: CurrentOffer) -> CurrentOffer:
             offer = current.offer
@@ -138,54 +162,62 @@ class Unticked:
 
         return [replace(shop, offers=tuple(map(shorten, shop.offers))) for shop in shops]
 
-    def _read_offers(
+    def _read_hidden_offers(
         self, connection: Connection, ads: Collection[tuple[str, str, str]]
     ) -> list[Row[Any]]:
-        """Return the offers that are left out, in all versions of some ads."""
+        """Return the excluded offers in any version of the given ads."""
         if not (self.keys and ads):
             return []
         domains, advertisers, creatives = map(list, zip(*ads, strict=True))
-        values = {"domains": domains, "advertisers": advertisers, "creatives": creatives}
+        parameters = {"domains": domains, "advertisers": advertisers, "creatives": creatives}
         keys = keys_of_offers(self.changes, self.keys).union(self.keys)
         return [
-            one
-            for one in connection.execute(_OFFERS, values)
-            if keys.intersection(keys_of_topics(one.domain, (one.topic, *one.former_topics)))
+            row
+            for row in connection.execute(_SELECT_AD_OFFERS, parameters)
+            if keys.intersection(keys_of_topics(row.domain, (row.topic, *row.former_topics)))
         ]
 
     @cached_property
-    def _rows(self) -> dict[DomainName, list[Change]]:
+    def _hidden_rows(self) -> dict[DomainName, list[Change]]:
+        """Each rival's excluded rows, including nested ones."""
         return {
-            own.domain: [
+            rival.domain: [
                 row
-                for top in (*own.listed, *own.further)
-                for row in (top, *top.under)
+                for parent in (*rival.listed, *rival.further)
+                for row in (parent, *parent.under)
                 if any(key in self.keys for key in (row.key, *row.former_keys))
-                or (own.key_of_further in self.keys and row in own.further)
+                or (rival.key_of_further in self.keys and row in rival.further)
             ]
-            for own in self.changes
+            for rival in self.changes
         }
 
     def _is_quoted(self, stored: StoredAd) -> bool:
+        """Return whether an ad contains the old or new phrase of an excluded row."""
         words = stored.content.words
-        said = key_of(f"{words.headline or ''} {words.description or ''}")
-        moves = [row for row in self._rows.get(stored.domain, ()) if row.topics]
-        return any(key_of(one) in said for row in moves for one in (row.words, row.was) if one)
+        ad_text = key_of(f"{words.headline or ''} {words.description or ''}")
+        moves = [row for row in self._hidden_rows.get(stored.domain, ()) if row.topics]
+        return any(
+            key_of(phrase) in ad_text for row in moves for phrase in (row.words, row.was) if phrase
+        )
 
     def _read_launched(self, connection: Connection, ads: Sequence[StoredAd]) -> list[StoredAd]:
         """Return the ads of launches that are left out, and later ads that repeat one of those."""
-        found = []
+        matches = []
         for act in self.acts:
             if act.act and act.kind not in FALLS and self.hides_act(act):
                 first, last = days_of_ads(act.kind, act.day, act.act)
                 start, end = start_of(first), start_of(last + DAY)
-                values = {"domain": act.domain.name, "start": start, "end": end}
-                rows = connection.execute(_LAUNCHED_ADS, values | {"formats": format_codes(None)})
+                parameters = {"domain": act.domain.name, "start": start, "end": end}
+                rows = connection.execute(
+                    _SELECT_LAUNCH_CONTENT, parameters | {"formats": format_codes(None)}
+                )
                 launched = rows.all()
-                found += [
-                    one
-                    for one in ads
-                    if one.domain == act.domain and (began := one.ad.first_shown) and began >= start
-                    if began < end or any(_repeats(one, row) for row in launched)
+                matches += [
+                    stored
+                    for stored in ads
+                    if stored.domain == act.domain
+                    and (began := stored.ad.first_shown)
+                    and began >= start
+                    if began < end or any(_is_duplicate(stored, row) for row in launched)
                 ]
-        return found
+        return matches

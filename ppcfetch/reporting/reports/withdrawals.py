@@ -1,10 +1,15 @@
-"""Why the fallen `grounds` of a secret link have fallen.
+"""Work out which statements in a shared report are no longer valid, and why; called by `links`.
 
-- We have withdrawn the claim. The link loses the claim, and shows a correction.
-- A person has removed or hidden something. The link loses that part without a note.
-- The claim is still true: an ad was edited later, or another event now tells the same move.
+A stored report lists its grounds, the keys of the facts that it depends on, such as `event:12`. An
+invalidated ground has one of three causes:
 
-`revised_claims` has the days. Nothing prunes that table, events or mentions, so a correction lasts.
+- We have withdrawn the claim. The report loses the claim, and shows a correction.
+- A user has removed or hidden something. The report loses that part silently.
+- An ad was edited later, or another event now reports the same change. The claim stays.
+
+A move is a change to an offer or phrase, and a fall is a stop or cutback in advertising. Withdrawal
+dates are in `revised_claims`. That table, events and mentions are never pruned, so corrections
+last.
 """
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -28,9 +33,10 @@ from ppcfetch.tracking.phrases.moves import LINGERING, REPLACING, Move, MoveKind
 from ppcfetch.words import plain
 
 MENTION, BRAND_USE = "mention", "use"
-"""The kinds of the claims that are no events."""
+"""The kinds of claim that are not events: a rival naming the client, and a use of its brand."""
 
-_EVENTS = text(f"""
+# One row per event: when it was revised, and when it was redated to before the period, if ever.
+_SELECT_EVENTS = text(f"""
 SELECT events.id, events.domain, coalesce(move ->> 'kind', kind) AS kind, phrase.text AS phrase,
     {archive_day_sql("coalesce(revised_at, now())")} AS revised_on, (
         SELECT revised_at FROM revised_claims
@@ -44,9 +50,10 @@ LEFT JOIN phrases phrase
 WHERE events.id = ANY(CAST(:ids AS bigint[]))
 """)
 
-# Judging again gives the words of a withdrawn move a new topic, under which its successor is found.
+# One row per withdrawn move (`told`) and event that replaces it (`later`). Re-evaluation gives the
+# move's phrase a new topic (the ID of equivalent phrases), under which the successor is found.
 # Products with one price share a topic, so the successor of a change must also share an ad.
-_SUCCESSORS = text(f"""
+_SELECT_SUCCESSORS = text(f"""
 SELECT told.id, later.is_withdrawn, later.is_doubted, later.move ->> 'kind' AS move
 FROM events told
 JOIN phrases quoted
@@ -68,7 +75,8 @@ WHERE told.id = ANY(CAST(:ids AS bigint[])) AND told.is_withdrawn AND (
 END
 """)
 
-_UNDONE_FALLS = text(f"""
+# One row per stop or cutback that was withdrawn after the link was created.
+_SELECT_WITHDRAWN_FALLS = text(f"""
 SELECT claim, domain, kind, day, revised_at, kind = '{Kind.ADS_STOPPED}' AND EXISTS (
     SELECT FROM events cutback
     WHERE domain = events.domain AND kind = '{Kind.ADS_CUT_BACK}' AND NOT is_withdrawn
@@ -81,8 +89,9 @@ WHERE domain = ANY(CAST(:domains AS text[])) AND claim = 'event:' || id AND is_w
 ORDER BY revised_at DESC
 """)
 
-# When an ad was first listed that ran on a day without any. One that only moved a stop is none.
-_LISTED_LATE = text(f"""
+# When we first found an ad that ran on a day reported as having none. Ads that merely shift the
+# date of a stop do not count.
+_SELECT_LATE_AD_TIME = text(f"""
 SELECT min(coalesce(kept.finished_at, pruned.finished_at)) FROM ads
 LEFT JOIN fetches kept ON kept.id = first_fetch_id
 LEFT JOIN fetch_times pruned ON pruned.fetch_id = first_fetch_id
@@ -97,7 +106,7 @@ WHERE ads.format = ANY(CAST(:formats AS smallint[])) AND ads.domain = :domain
     )
 """)
 
-_MISREAD_USES = text("""
+_SELECT_MISREAD_USES = text("""
 SELECT claim, revised_at FROM revised_claims
 WHERE domain = :client AND claim = ANY(CAST(:grounds AS text[])) AND revised_at > :created
 """)
@@ -105,25 +114,25 @@ WHERE domain = :client AND claim = ANY(CAST(:grounds AS text[])) AND revised_at 
 
 @dataclass(frozen=True, slots=True)
 class ToldClaim:
-    """An event, a mention or a use of the brand that a stored page rests on."""
+    """A statement in a stored report, such as an event, a mention or a use of the brand."""
 
     domain: str
     kind: str
-    """Of a move, the kind that the author read."""
+    """The kind of claim. For a move, this is its kind when the author shared the report."""
     phrase: str = ""
     withdrawn_on: date | None = None
     is_backdated: bool = False
-    """Whether the words are true, and only began before the period."""
+    """Whether the phrase is correct, but turned out to predate the period."""
     is_cutback: bool = False
     """Whether a withdrawn stop has proved to be a cutback."""
 
 
 @dataclass(frozen=True, slots=True)
 class Losses:
-    """What a stored page has lost since its link was created."""
+    """The parts of a stored report that have become invalid since its link was created."""
 
     removed: Collection[str] = ()
-    """The grounds that people have taken away."""
+    """The grounds that users have removed, such as a rival deleted from the list."""
     claims: Mapping[str, ToldClaim] = field(default_factory=dict)
     """By ground: the withdrawn claims, and the events that may share a row with one of those."""
 
@@ -131,44 +140,47 @@ class Losses:
 def read_losses(
     connection: Connection, brief: Brief, page: StoredPage, told_moves: Mapping[str, str]
 ) -> Losses:
-    """Return what the page of a link has lost. `told_moves` are those of `read_told_moves`."""
+    """Return a stored report's invalid parts. `told_moves` maps event IDs to reported kinds."""
     grounds = page.grounds
-    fallen = read_fallen(connection, brief, grounds, told_moves)
-    removed = {ground for ground in fallen if not ground.startswith(("event:", "mention:"))}
-    claims = dict(_read_undone_falls(connection, brief, grounds))
-    withdrawn = _read_withdrawn_ids(connection, fallen, told_moves)
+    invalid = read_fallen(connection, brief, grounds, told_moves)
+    removed = {ground for ground in invalid if not ground.startswith(("event:", "mention:"))}
+    claims = dict(_read_withdrawn_falls(connection, brief, grounds))
+    withdrawn_ids = _read_withdrawn_ids(connection, invalid, told_moves)
     ids = list(map(int, keys_of_kind("event", grounds)))
-    values = {"ids": ids, "first": brief.period.first, "created": brief.listed_by}
-    for event in connection.execute(_EVENTS, values):
-        told_kind = told_moves.get(str(event.id))
-        told = _as_told(event, told_kind, is_withdrawn=event.id in withdrawn)
-        claims.setdefault(f"event:{event.id}", told)
+    parameters = {"ids": ids, "first": brief.period.first, "created": brief.listed_by}
+    for event in connection.execute(_SELECT_EVENTS, parameters):
+        reported_kind = told_moves.get(str(event.id))
+        claim = _build_claim(event, reported_kind, is_withdrawn=event.id in withdrawn_ids)
+        claims.setdefault(f"event:{event.id}", claim)
     claims.update(_read_misread_uses(connection, brief, grounds))
-    for key in keys_of_kind(MENTION, fallen):
-        rival, said = key.partition("/")[0], find_quotation(key, page.texts)
+    for key in keys_of_kind(MENTION, invalid):
+        rival, quote = key.partition("/")[0], find_quotation(key, page.texts)
         pair = brief.client.name, rival
-        ads = read_ads_that_said(connection, brief.user_id, brief.list_id, pair, quote=said)
-        if not ads:
+        reread_times = read_ads_that_said(
+            connection, brief.user_id, brief.list_id, pair, quote=quote
+        )
+        # No ads left means that a user dismissed them. An ad has a time only if it was misread.
+        if not reread_times:
             removed.add(f"{MENTION}:{key}")
-        elif all(ads.values()):
-            day = archive_day(max(filter(None, ads.values())))
-            claims[f"{MENTION}:{key}"] = ToldClaim(rival, MENTION, said, day)
+        elif all(reread_times.values()):
+            day = archive_day(max(filter(None, reread_times.values())))
+            claims[f"{MENTION}:{key}"] = ToldClaim(rival, MENTION, quote, day)
     return Losses(removed - claims.keys(), claims)
 
 
 def _read_withdrawn_ids(
-    connection: Connection, fallen: Collection[str], told_moves: Mapping[str, str]
+    connection: Connection, invalid: Collection[str], move_kinds: Mapping[str, str]
 ) -> set[int]:
-    """Return the events among fallen grounds whose claim no other event has taken over."""
-    ids = set(map(int, keys_of_kind("event", fallen)))
-    values = {"ids": list(ids), "replacing": list(map(str, REPLACING))}
-    successors = connection.execute(_SUCCESSORS, values) if ids else ()
-    return ids - {row.id for row in successors if event_holds(row, told_moves.get(str(row.id)))}
+    """Return the IDs of the invalidated events whose claim no other event has taken over."""
+    ids = set(map(int, keys_of_kind("event", invalid)))
+    parameters = {"ids": list(ids), "replacing": list(map(str, REPLACING))}
+    successors = connection.execute(_SELECT_SUCCESSORS, parameters) if ids else ()
+    return ids - {row.id for row in successors if event_holds(row, move_kinds.get(str(row.id)))}
 
 
-def _as_told(event: Row[Any], told_kind: str | None, *, is_withdrawn: bool) -> ToldClaim:
-    """Return the claim of an event. A major move that proves older than the period was no news."""
-    claim = ToldClaim(event.domain, told_kind or event.kind, plain(event.phrase))
+def _build_claim(event: Row[Any], reported_kind: str | None, *, is_withdrawn: bool) -> ToldClaim:
+    """Return an event's claim. A major move that predates the period counts as withdrawn."""
+    claim = ToldClaim(event.domain, reported_kind or event.kind, plain(event.phrase))
     if is_withdrawn:
         return replace(claim, withdrawn_on=event.revised_on)
     if event.backdated_at and not Move(MoveKind(claim.kind), 0, 0).is_minor:
@@ -176,32 +188,32 @@ def _as_told(event: Row[Any], told_kind: str | None, *, is_withdrawn: bool) -> T
     return claim
 
 
-def _read_undone_falls(
+def _read_withdrawn_falls(
     connection: Connection, brief: Brief, grounds: Collection[str]
 ) -> Iterator[tuple[str, ToldClaim]]:
-    """Yield the withdrawn stops and cutbacks that a page's figures show, with or without a row."""
-    values = {"domains": list(grounds), "last": brief.period.last, "created": brief.listed_by}
-    falls = connection.execute(_UNDONE_FALLS, values).all()
+    """Yield (ground, claim) for withdrawn stops and cutbacks, and for figures that show them."""
+    parameters = {"domains": list(grounds), "last": brief.period.last, "created": brief.listed_by}
+    falls = connection.execute(_SELECT_WITHDRAWN_FALLS, parameters).all()
     for row in falls:
         day = archive_day(row.revised_at)
         yield (
             row.claim,
             ToldClaim(row.domain, row.kind, withdrawn_on=day, is_cutback=row.is_cutback),
         )
-        if not row.is_cutback and (arrow := f"{FALL}:{row.domain}") in grounds:
-            yield arrow, ToldClaim(row.domain, FALL, withdrawn_on=day)
+        if not row.is_cutback and (ground := f"{FALL}:{row.domain}") in grounds:
+            yield ground, ToldClaim(row.domain, FALL, withdrawn_on=day)
     for key in keys_of_kind(IDLE, grounds):
-        if claim := _read_false_idleness(connection, brief, key, falls):
+        if claim := _read_disproved_idle_claim(connection, brief, key, falls):
             yield f"{IDLE}:{key}", claim
 
 
-def _read_false_idleness(
-    connection: Connection, brief: Brief, key: str, undone_falls: Sequence[Row[Any]]
+def _read_disproved_idle_claim(
+    connection: Connection, brief: Brief, key: str, withdrawn_falls: Sequence[Row[Any]]
 ) -> ToldClaim | None:
-    """Return a page's "none since" if ads that were listed late have proved it false."""
+    """Return a "no ads since" claim as withdrawn if ads listed later disprove it, else None."""
     domain, *days = key.split("/")
     since, counted_on = map(date.fromisoformat, days)
-    values = {
+    parameters = {
         "domain": domain,
         "formats": sorted(FORMATS),
         "since": since,
@@ -209,23 +221,25 @@ def _read_false_idleness(
         "begun_before": start_of(counted_on),
         "created": brief.listed_by,
     }
-    stops = (
+    withdrawal_times = (
         fall.revised_at
-        for fall in undone_falls
+        for fall in withdrawn_falls
         if (fall.domain, fall.kind) == (domain, Kind.ADS_STOPPED) and fall.day >= since - RECENT
     )
-    found_at = next(stops, None) or connection.scalar(_LISTED_LATE, values)
+    found_at = next(withdrawal_times, None) or connection.scalar(_SELECT_LATE_AD_TIME, parameters)
     return ToldClaim(domain, IDLE, withdrawn_on=archive_day(found_at)) if found_at else None
 
 
 def _read_misread_uses(
     connection: Connection, brief: Brief, grounds: Collection[str]
 ) -> Iterator[tuple[str, ToldClaim]]:
-    """Yield the uses of the brand for which a better reading of pictures has left no ad."""
+    """Yield (ground, claim) for each brand use that has no ads left after an OCR correction."""
     uses = [f"{BRAND_USE}:{target}" for target in keys_of_kind(BRAND_USE, grounds)]
-    values = {"client": brief.client.name, "grounds": uses, "created": brief.listed_by}
-    for ground, revised_at in connection.execute(_MISREAD_USES, values).all() if uses else ():
-        left = read_brand_uses(connection, brief, keys_of_kind(BRAND_USE, [ground]))
-        if not any(use.ads for use in left):
+    parameters = {"client": brief.client.name, "grounds": uses, "created": brief.listed_by}
+    for ground, revised_at in (
+        connection.execute(_SELECT_MISREAD_USES, parameters).all() if uses else ()
+    ):
+        remaining = read_brand_uses(connection, brief, keys_of_kind(BRAND_USE, [ground]))
+        if not any(use.ads for use in remaining):
             day = archive_day(revised_at)
             yield ground, ToldClaim(brief.client.name, BRAND_USE, withdrawn_on=day)
