@@ -1,4 +1,4 @@
-"""Comparing words and reading amounts, without SQL.
+"""Text matching and price parsing for ads, without SQL.
 
-Start at `comparing.terms` for words, and at `prices.amounts` for amounts.
+Start at `comparing.terms` for matching, and at `prices.amounts` for prices.
 """

@@ -1,7 +1,7 @@
-"""Which letters count as the same, and where words begin and end.
+"""Unicode normalisation and word boundaries, for search and brand alerts.
 
-A *reading* of a text has no accents, styled letters, regional forms or stretching, and keeps its
-case. A text with umlauts has a second one, in which they are written out.
+A text's *normalised form* keeps its case, but loses accents, styled letters, regional letter forms
+and Arabic stretching. A text with umlauts has two: "Möwe" gives "Mowe" and "Moewe".
 """
 
 import re
@@ -10,32 +10,32 @@ from collections.abc import Iterator, Sequence
 from functools import lru_cache
 
 GAP = "\u200b"
-"""Stands for anything invisible, which may hide in a word or separate two."""
+"""Replaces every invisible character, which may be inside a word or between two words."""
 TIGHT = f"[{GAP}-]*"
-"""What may stand between two letters of one word. In a reading, most apostrophes are hyphens."""
+"""Matches what may separate two letters of one word. Most apostrophes normalise to hyphens."""
 
 MARK = (
     "[\u0e31\u0e34-\u0e3a\u0e47-\u0e4e\u0eb1\u0eb4-\u0ebc\u0ec8-\u0ece\u102b-\u103e\u17b4-\u17d3"
     "\u3099\u309a]"
 )
-"""Vowels and tones that change the letter before them, in the scripts of `UNSPACED`."""
-_UNSPACED = (
+"""Matches a vowel or tone mark that modifies the preceding letter, in scripts without spaces."""
+_UNSPACED_RANGES = (
     "\u0e00-\u0eff\u1000-\u109f\u1780-\u17ff\u3005-\u3007\u3041-\u30ff\u3400-\u9fff\uac00-\ud7af"
     "\U00020000-\U0003ffff"
 )
-UNSPACED = f"(?=\\w)[{_UNSPACED}]"
-"""A letter of a script that shows no end of a word: Thai, Lao, Burmese, Khmer, Japanese, Chinese
-and Korean."""
+UNSPACED = f"(?=\\w)[{_UNSPACED_RANGES}]"
+"""Matches a letter of a script without word boundaries: Thai, Lao, Burmese, Khmer, Japanese,
+Chinese or Korean."""
 IN_WORD = "\\w\u0900-\u0963\u0966-\u0dff\u0f71-\u0fbc"
-"""Letters and digits, for a character class. Indic and Tibetan vowel signs are none for `re`."""
-LETTER = f"(?:(?![{_UNSPACED}])[{IN_WORD}])"
-"""One of any other script. A reading has a space where the two kinds meet, so that patterns for
-terms do without these two classes, which take milliseconds to compile."""
+"""Word characters for a character class, plus the Indic and Tibetan vowels that `re` omits."""
+LETTER = f"(?:(?![{_UNSPACED_RANGES}])[{IN_WORD}])"
+"""Matches a word character of any other script. Normalisation inserts a space where the two kinds
+of script meet, so search patterns can avoid both classes, which take milliseconds to compile."""
 PART = re.compile(f"{LETTER}+|(?:{UNSPACED}{MARK}*)+")
-"""Letters of one kind of script that stand together."""
+"""Matches a word, or a run of letters in a script without spaces."""
 SYLLABLE = re.compile(f"{UNSPACED}{MARK}*")
 
-_REGIONAL = {
+_REGIONAL_VARIANTS = {
     "\N{ARABIC LETTER YEH}": "\u06cc\u0649\u06d2\u06d0",  # Persian, Egyptian, Urdu, Pashto
     "\N{ARABIC LETTER KAF}": "\u06a9\u06aa",  # Persian, Sindhi
     "\N{ARABIC LETTER HEH}": "\u06c1\u06be\u06d5\u0629\u06c3",  # Urdu, Kurdish, and with dots
@@ -44,14 +44,14 @@ _REGIONAL = {
     "D": "\N{LATIN CAPITAL LETTER ETH}",
     "\N{LATIN SMALL LETTER SCHWA}": "\N{LATIN SMALL LETTER TURNED E}",
 }
-"""For a letter, the forms that keyboards of other regions have in its place."""
-_DIGITS = {
+"""Maps a letter to the variants that keyboards of other regions produce for it."""
+_TO_ASCII_DIGITS = {
     digit: str(unicodedata.decimal(digit))
     for digit in filter(str.isdecimal, map(chr, range(0x600, 0x2000)))
 }
-"""Arabic, Persian, Indic, Thai and other digits."""
+"""Maps Arabic, Persian, Indic, Thai and other digits to 0-9."""
 
-_REPLACED = str.maketrans(
+_REPLACEMENTS = str.maketrans(
     dict(zip("łŁđĐı", "lLdDi", strict=True))
     | {"æ": "ae", "Æ": "AE", "œ": "oe", "Œ": "OE", "ß": "ss", "ẞ": "SS"}
     | {chr(old): chr(old).casefold() for old in range(0x1C80, 0x1C89)}  # forms of Cyrillic letters
@@ -59,75 +59,88 @@ _REPLACED = str.maketrans(
     | dict.fromkeys("\u2010\u2011", "-")
     | dict.fromkeys("™℠¹²³", " ")  # They would become part of the word before them.
     | {"\N{ARABIC TATWEEL}": ""}
-    | {form: letter for letter, forms in _REGIONAL.items() for form in forms}
-    | _DIGITS
+    | {form: letter for letter, forms in _REGIONAL_VARIANTS.items() for form in forms}
+    | _TO_ASCII_DIGITS
 )
-_IS_PLAIN = re.compile(r"[a-zA-Z0-9 .,!?%$&|:/]*")
-_WRITTEN_OUT = re.compile("(?<=[aouAOU])\u0308|(?<=[aA])\u030a|(?<=[øØ])")
-_ACCENTS = re.compile(
+_PLAIN_ASCII_PATTERN = re.compile(r"[a-zA-Z0-9 .,!?%$&|:/]*")
+_UMLAUT_PATTERN = re.compile("(?<=[aouAOU])\u0308|(?<=[aA])\u030a|(?<=[øØ])")
+_ACCENT_PATTERN = re.compile(
     "[\u0300-\u036f\u1ab0-\u1aff\u1dc0-\u1dff\u20d0-\u20ff"
     "\u0591-\u05bd\u05bf\u05c1\u05c2\u05c4\u05c5\u05c7\u064b-\u065f\u0670]"
 )
-_HAS_UNSPACED = re.compile(f"[{_UNSPACED}]")
-_SCRIPTS_MEET = re.compile(f"(?<={LETTER})(?={UNSPACED})|(?<=[{_UNSPACED}])(?={LETTER})")
-_INVISIBLE = re.compile(
+_UNSPACED_PATTERN = re.compile(f"[{_UNSPACED_RANGES}]")
+_SCRIPT_EDGE_PATTERN = re.compile(
+    f"(?<={LETTER})(?={UNSPACED})|(?<=[{_UNSPACED_RANGES}])(?={LETTER})"
+)
+_INVISIBLE_PATTERN = re.compile(
     "[\xad\u061c\u115f\u1160\u180b-\u180f\u200b-\u200f\u202a-\u202e\u2060-\u206f"
     "\ufe00-\ufe0f\ufeff\U000e0000-\U000e0fff]"
 )
-_APOSTROPHE = re.compile(r"'(?!(?:ll|re|d)\b)", re.IGNORECASE)
-"""Not that of she'll or we're, which would become other words."""
-_RANGE = re.compile(r"(?<=\d)-(?=\d)")
-"""10-20 is not 1020."""
-_JOINS_LETTER = re.compile("[\u1161-\u11ff\u314f-\u3163\uff9e\uff9f]")
-"""Beside marks, what forms one character with the one before: Korean vowels, narrow voicing."""
-_FILLED_IN = "price|rating|reviews|distance|open|hours|category|dynamically generated[^<>]{0,60}"
-_PLACEHOLDER = re.compile(rf"[<\[](?:(?:{_FILLED_IN})[ ()]*){{1,4}}[>\]]", re.IGNORECASE)
-"""What Google fills in when it shows an ad, such as ``<Rating (Reviews)>`` or ``[Price]``."""
+_APOSTROPHE_PATTERN = re.compile(r"'(?!(?:ll|re|d)\b)", re.IGNORECASE)
+"""Skips the apostrophes of "she'll" and "we're", which would then match "shell" and "were"."""
+_RANGE_DASH_PATTERN = re.compile(r"(?<=\d)-(?=\d)")
+"""Matches the hyphen in "10-20", which must not be found as "1020"."""
+_COMBINING_PATTERN = re.compile("[\u1161-\u11ff\u314f-\u3163\uff9e\uff9f]")
+"""Matches non-marks that combine with the previous letter: Korean vowels, half-width voicing."""
+_TAG_NAMES = "price|rating|reviews|distance|open|hours|category|dynamically generated[^<>]{0,60}"
+_PLACEHOLDER_PATTERN = re.compile(rf"[<\[](?:(?:{_TAG_NAMES})[ ()]*){{1,4}}[>\]]", re.IGNORECASE)
+"""Matches a tag that Google fills in, such as ``<Rating (Reviews)>`` or ``[Price]``."""
 
 
 @lru_cache(maxsize=256)
 def readings(text: str) -> Sequence[str]:
-    """Return the plain reading of a text, and that with umlauts written out if it has any."""
-    if _IS_PLAIN.fullmatch(text):
+    """Return a text's normalised form and, if it has umlauts, a second with those written out."""
+    if _PLAIN_ASCII_PATTERN.fullmatch(text):
         return (text,)
     text = _without_placeholders(text)
-    ways = (False,) if text.isascii() else (False, True)
-    found = dict.fromkeys(_joints(_letters(text, written_out=way)) for way in ways)
-    return tuple(_SCRIPTS_MEET.sub(" ", one) if _HAS_UNSPACED.search(one) else one for one in found)
+    umlaut_modes = (False,) if text.isascii() else (False, True)
+    forms = dict.fromkeys(
+        _unify_joiners(_normalise_letters(text, written_out=mode)) for mode in umlaut_modes
+    )
+    return tuple(
+        _SCRIPT_EDGE_PATTERN.sub(" ", form) if _UNSPACED_PATTERN.search(form) else form
+        for form in forms
+    )
 
 
 def traced_readings(text: str) -> Iterator[tuple[str, Sequence[tuple[int, int]]]]:
-    """Yield the readings in lower case, with the span of the text that each character is from."""
+    """Yield each normalised form in lower case, with every character's span in the original."""
     text = _without_placeholders(text)
-    starts = [place for place, letter in enumerate(text) if not (place and _is_attached(letter))]
+    starts = [index for index, letter in enumerate(text) if not (index and _is_combining(letter))]
     spans = list(zip(starts, [*starts[1:], len(text)], strict=False))
-    for way in (False,) if text.isascii() else (False, True):
-        pieces = [_letters(text[begin:end], written_out=way).casefold() for begin, end in spans]
+    for mode in (False,) if text.isascii() else (False, True):
+        pieces = [
+            _normalise_letters(text[begin:end], written_out=mode).casefold() for begin, end in spans
+        ]
         origins = [span for span, piece in zip(spans, pieces, strict=True) for _letter in piece]
-        reading = _joints("".join(pieces))
-        for place in reversed([found.start() for found in _SCRIPTS_MEET.finditer(reading)]):
-            origins.insert(place, origins[place])
-        yield _SCRIPTS_MEET.sub(" ", reading), origins
+        form = _unify_joiners("".join(pieces))
+        for index in reversed([match.start() for match in _SCRIPT_EDGE_PATTERN.finditer(form)]):
+            origins.insert(index, origins[index])
+        yield _SCRIPT_EDGE_PATTERN.sub(" ", form), origins
 
 
-def _letters(text: str, *, written_out: bool) -> str:
+def _normalise_letters(text: str, *, written_out: bool) -> str:
     if text.isascii():
         return text.replace("`", "'")
-    apart = unicodedata.normalize("NFKD", text.translate(_REPLACED)).translate(_REPLACED)
+    decomposed = unicodedata.normalize("NFKD", text.translate(_REPLACEMENTS)).translate(
+        _REPLACEMENTS
+    )
     if written_out:
-        apart = _WRITTEN_OUT.sub(lambda mark: "a" if mark[0] == "\u030a" else "e", apart)
-    plain = _ACCENTS.sub("", apart).replace("ø", "o").replace("Ø", "O")
-    return unicodedata.normalize("NFC", _INVISIBLE.sub(GAP, plain))
+        decomposed = _UMLAUT_PATTERN.sub(
+            lambda mark: "a" if mark[0] == "\u030a" else "e", decomposed
+        )
+    unaccented = _ACCENT_PATTERN.sub("", decomposed).replace("ø", "o").replace("Ø", "O")
+    return unicodedata.normalize("NFC", _INVISIBLE_PATTERN.sub(GAP, unaccented))
 
 
-def _joints(letters: str) -> str:
-    """Return a text of the same length in which only hyphens and gaps may be inside a word."""
-    return _RANGE.sub("/", _APOSTROPHE.sub("-", letters.replace("_", " ")))
+def _unify_joiners(letters: str) -> str:
+    """Make hyphens and `GAP` the only separators inside words, keeping the text's length."""
+    return _RANGE_DASH_PATTERN.sub("/", _APOSTROPHE_PATTERN.sub("-", letters.replace("_", " ")))
 
 
 def _without_placeholders(text: str) -> str:
-    return _PLACEHOLDER.sub(lambda found: " " * len(found[0]), text)
+    return _PLACEHOLDER_PATTERN.sub(lambda match: " " * len(match[0]), text)
 
 
-def _is_attached(letter: str) -> bool:
-    return unicodedata.category(letter)[0] == "M" or bool(_JOINS_LETTER.match(letter))
+def _is_combining(letter: str) -> bool:
+    return unicodedata.category(letter)[0] == "M" or bool(_COMBINING_PATTERN.match(letter))

@@ -1,4 +1,8 @@
-"""A term is a word or phrase that is looked for. Its pattern decides whether a text has it."""
+"""Match a search term (a typed word or phrase) against text, for search and brand alerts.
+
+A term compiles to a regular expression that tolerates other spacing and punctuation: "Pike & Perch"
+finds "pike and perch" and "PikePerch". Both term and text are first normalised by `letters`.
+"""
 
 import re
 from collections.abc import Callable, Iterator, Sequence
@@ -18,129 +22,133 @@ from ppcfetch.text.comparing.letters import (
 )
 
 SHORT = 3
-"""Up to this many letters, the signs between them are part of a name: T&O is not "to"."""
+"""In a term of up to this many letters, separators are required: "T&O" does not find "to"."""
 RUN_TOGETHER = ("and", "und")
 """The words for & that may lose their spaces, as in pikeandperch."""
 AND = (*RUN_TOGETHER, "et", "y")
 
 _LETTER = f"[{IN_WORD}]"
-_BETWEEN = f"[^{IN_WORD}]*+"
-"""Separates the parts of a term. It takes no letter and gives nothing back, so it stays fast."""
-_TO_SIGN = f"[^{IN_WORD}&+]*+[&+]"
+_SEPARATOR = f"[^{IN_WORD}]*+"
+"""Matches the non-word characters between two words. Possessive, to avoid slow backtracking."""
+_UP_TO_AND_SIGN = f"[^{IN_WORD}&+]*+[&+]"
 
 Alike = Callable[[str], str]
-"""Returns the pattern for a letter in lower case."""
+"""Maps a lower-case letter to a regex for it, which may also accept look-alike characters."""
 
 
 class Joint(Enum):
-    """What stands between two parts of a term."""
+    """The kind of separator between two words of a term."""
 
     PLAIN = auto()
-    """Spaces or signs. A text may have others, or none."""
+    """Spaces or punctuation. A matching text may have different ones, or none."""
     SIGN = auto()
-    """& or +. A text may also have a word for it."""
+    """& or +. A matching text may also spell it out as "and"."""
     AND = auto()
-    """A word for &. A text must have one too, or the sign."""
+    """A word such as "and". A matching text needs such a word too, or & or +."""
 
 
 @dataclass(frozen=True, slots=True)
 class Spelling:
-    """One reading of a term."""
+    """One normalised form of a term, split into words and the separators between them."""
 
     parts: tuple[str, ...]
-    """At least one, in lower case."""
+    """The words, in lower case. There is at least one."""
     joints: tuple[Joint, ...] = ()
 
     @property
     def letters(self) -> int:
-        """How many letters and digits it has."""
+        """The total number of letters and digits."""
         return sum(map(len, self.parts))
 
     def pattern(self, alike: Alike = re.escape, *, starts: bool = True, ends: bool = True) -> str:
-        """Return what finds it in a reading, in lower case unless `alike` allows others.
+        """Return a regex for normalised text, in lower case unless `alike` accepts capitals.
 
-        With `starts` and `ends`, a word of the text has to do so where the term does.
+        `starts` and `ends` require a word boundary before and after the match.
         """
         if self.parts == ("and",):
-            return f"(?:&|(?<!{_LETTER}){_spelled('and', alike)}{f'(?!{_LETTER})' * ends})"
-        first, *others = self.parts
-        pieces = [f"(?<!{_LETTER})" * (starts and is_spaced(first)), _spelled(first, alike)]
+            return f"(?:&|(?<!{_LETTER}){_word_regex('and', alike)}{f'(?!{_LETTER})' * ends})"
+        first, *later_parts = self.parts
+        pieces = [f"(?<!{_LETTER})" * (starts and is_spaced(first)), _word_regex(first, alike)]
         is_short = self.letters <= SHORT and all(map(is_spaced, self.parts))
-        for joint, part in zip(self.joints, others, strict=True):
-            pieces += [_joined(joint, is_short=is_short), _spelled(part, alike)]
+        for joint, part in zip(self.joints, later_parts, strict=True):
+            pieces += [_joint_regex(joint, is_short=is_short), _word_regex(part, alike)]
         return "".join(pieces) + f"(?!{_LETTER})" * (ends and is_spaced(self.parts[-1]))
 
 
 @dataclass(frozen=True, slots=True)
 class Term:
-    """A word or phrase as somebody typed it."""
+    """A word or phrase to search for, as the user typed it."""
 
     typed: str
     is_open: bool = False
-    """Its last word may be the beginning of a longer one."""
+    """Whether the last word also matches as a prefix, so that "tent" finds "tents"."""
 
     @property
     def spellings(self) -> Sequence[Spelling]:
-        """The plain one first; none if it has no letter or digit."""
-        return _spellings(self.typed)
+        """The normalised forms ("Möwe": mowe, then moewe); empty without letters or digits."""
+        return _parse_spellings(self.typed)
 
     def is_in(self, text: str) -> bool:
-        """Return whether a text has the term."""
-        return any(_pattern(self).search(reading.casefold()) for reading in readings(text))
+        """Return whether a text contains the term."""
+        return any(_compile_term(self).search(form.casefold()) for form in readings(text))
 
     def spans_in(self, text: str) -> Iterator[tuple[int, int]]:
-        """Yield where a text has the term; a place may come twice."""
-        for reading, origins in traced_readings(text):
-            for found in _pattern(self).finditer(reading):
-                yield origins[found.start()][0], origins[found.end() - 1][1]
+        """Yield the start and end of each match in the original text, possibly twice."""
+        for form, origins in traced_readings(text):
+            for match in _compile_term(self).finditer(form):
+                yield origins[match.start()][0], origins[match.end() - 1][1]
 
 
 def is_spaced(part: str) -> bool:
-    """Return whether some letters are of a script that shows where words end."""
+    """Return whether a word's script marks word boundaries, as Latin does and Thai does not."""
     return not SYLLABLE.match(part)
 
 
 @lru_cache(maxsize=50_000)
-def _spellings(typed: str) -> Sequence[Spelling]:
-    found = (_spelling(reading.replace(GAP, "").casefold()) for reading in readings(typed))
-    return tuple(spelling for spelling in found if spelling.parts)
+def _parse_spellings(typed: str) -> Sequence[Spelling]:
+    spellings = (_parse_spelling(form.replace(GAP, "").casefold()) for form in readings(typed))
+    return tuple(spelling for spelling in spellings if spelling.parts)
 
 
-def _spelling(reading: str) -> Spelling:
-    found = list(PART.finditer(reading))
+def _parse_spelling(form: str) -> Spelling:
+    words = list(PART.finditer(form))
     parts: list[str] = []
     joints: list[Joint] = []
-    is_and, end = False, 0
-    for part in found:
-        has_sign, end = bool({"&", "+"} & {*reading[end : part.start()]}), part.end()
-        if parts and part[0] in AND and not is_and and part is not found[-1]:
-            is_and = True
+    follows_and, end = False, 0
+    for word in words:
+        has_sign, end = bool({"&", "+"} & {*form[end : word.start()]}), word.end()
+        # An "and" between two words is a separator. At either end it is an ordinary word.
+        if parts and word[0] in AND and not follows_and and word is not words[-1]:
+            follows_and = True
             continue
         if parts:
-            joints.append(Joint.AND if is_and else Joint.SIGN if has_sign else Joint.PLAIN)
-        parts.append(part[0])
-        is_and = False
+            joints.append(Joint.AND if follows_and else Joint.SIGN if has_sign else Joint.PLAIN)
+        parts.append(word[0])
+        follows_and = False
     return Spelling(tuple(parts), tuple(joints))
 
 
 @lru_cache(maxsize=1_000)
-def _pattern(term: Term) -> re.Pattern[str]:
-    each = "|".join(one.pattern(ends=not term.is_open) for one in term.spellings) or "(?!)"
-    return re.compile(f"(?:{each}){_LETTER}*" if term.is_open else each)
+def _compile_term(term: Term) -> re.Pattern[str]:
+    regex = (
+        "|".join(spelling.pattern(ends=not term.is_open) for spelling in term.spellings) or "(?!)"
+    )
+    return re.compile(f"(?:{regex}){_LETTER}*" if term.is_open else regex)
 
 
-def _spelled(part: str, alike: Alike) -> str:
+def _word_regex(part: str, alike: Alike) -> str:
+    """Return a regex for a word that allows hyphens and invisible characters inside it."""
     if is_spaced(part):
         return TIGHT.join(map(alike, part))
-    syllables = (alike(one[0]) + one[1:] for one in SYLLABLE.findall(part))
+    syllables = (alike(syllable[0]) + syllable[1:] for syllable in SYLLABLE.findall(part))
     return TIGHT.join(syllables) + f"(?!{MARK})"
 
 
-def _joined(joint: Joint, *, is_short: bool) -> str:
+def _joint_regex(joint: Joint, *, is_short: bool) -> str:
     if joint is Joint.PLAIN:
-        return f"(?!{_LETTER})" * is_short + _BETWEEN
-    words = f"(?<!{_LETTER})(?i:{'|'.join(AND)})(?!{_LETTER})"
+        return f"(?!{_LETTER})" * is_short + _SEPARATOR
+    and_word = f"(?<!{_LETTER})(?i:{'|'.join(AND)})(?!{_LETTER})"
     if not is_short:
-        words += f"|(?i:{'|'.join(RUN_TOGETHER)})"
-    sign = "" if joint is Joint.SIGN and not is_short else _TO_SIGN
-    return f"(?:{_BETWEEN}(?:{words})|{sign}){_BETWEEN}"
+        and_word += f"|(?i:{'|'.join(RUN_TOGETHER)})"
+    and_sign = "" if joint is Joint.SIGN and not is_short else _UP_TO_AND_SIGN
+    return f"(?:{_SEPARATOR}(?:{and_word})|{and_sign}){_SEPARATOR}"

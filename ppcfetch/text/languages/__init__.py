@@ -1,4 +1,4 @@
-"""The words that shops use in each language, and which language a text is in. Start at `loader`."""
+"""Advertising vocabulary in several languages, and language detection. Start at `loader`."""
 
 from ppcfetch.text.languages.detection import language_of
 from ppcfetch.text.languages.loader import fingerprint

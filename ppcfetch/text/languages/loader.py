@@ -1,16 +1,16 @@
-r"""Load the files of words in this folder, and turn their parts into patterns.
+r"""Load the advertising vocabulary in this folder's TOML files, and compile it to regexes.
 
-To add a language, copy `en.toml`, which explains every part, to `<ISO 639-1 code>.toml` and fill it
-in. The tests find the file, demand each part, and run its examples.
-`further.toml` has a few words of many more languages, and makes none of them known. Remove the new
+To add a language, copy `en.toml`, which explains each *part* (key), to `<ISO 639-1 code>.toml` and
+fill it in. The tests find the file, require each part, and run its examples.
+`further.toml` has a few words of many more languages, which do not count as supported. Remove a new
 language's words and examples from it, since a text that fits both files has no language.
 
 A part is a list of regular expressions in lower case, separated by a comma and a space or by a new
-line. Each matches whole words, in scripts that have spaces. Accents do not count. Besides:
+line. Each matches whole words, in scripts that have spaces. Accents are ignored. Extra syntax:
 
-- `#` is the sum of money that is being read, `%` the percentage, and `¤` any other amount,
+- `#` is the sum of money that is being classified, `%` the percentage, and `¤` any other amount,
   and `\W` matches none of the three;
-- a space also matches a hyphen or nothing, since OCR loses spaces, while `\s` demands one;
+- a space also matches a hyphen or nothing, since OCR loses spaces, while `\s` requires one;
 - `<number>` is a number in digits or words, and `<free>` or `<periods>` is that part of the file;
 - `\w*`, `\W+` and the like stop after 24 characters, so that no text takes long to search.
 """
@@ -28,82 +28,85 @@ from typing import Any
 ENGLISH = "en"
 FURTHER = "further"
 _SPACED_LETTER = "[a-z\u00df-\u052f\u1e00-\u1eff]"
-_EDGE = f"(?!(?<={_SPACED_LETTER}){_SPACED_LETTER})"
-_REPEATED = re.compile(r"(?<=\\[wWdsS])[*+]")
-_GROUP = re.compile(r"(?<!\\)\((?!\?)")
-_ACCENTED = re.compile("[\u00a0-\u052f\u1e00-\u1eff\u2019\u202f\u3000\uff01-\uff5e]")
+_WORD_BOUNDARY = f"(?!(?<={_SPACED_LETTER}){_SPACED_LETTER})"
+_REPEAT_PATTERN = re.compile(r"(?<=\\[wWdsS])[*+]")
+_CAPTURE_PATTERN = re.compile(r"(?<!\\)\((?!\?)")
+_ACCENTED_PATTERN = re.compile("[\u00a0-\u052f\u1e00-\u1eff\u2019\u202f\u3000\uff01-\uff5e]")
 
 
 @cache
 def files() -> Mapping[str, Mapping[str, Any]]:
-    """Return the parts of each file by the code of its language. English comes last."""
-    paths = sorted(Path(__file__).parent.glob("*.toml"), key=lambda one: (one.stem == ENGLISH, one))
+    """Return each parsed vocabulary file by its language code. English comes last."""
+    paths = sorted(
+        Path(__file__).parent.glob("*.toml"), key=lambda path: (path.stem == ENGLISH, path)
+    )
     return {path.stem: tomllib.loads(path.read_text(encoding="utf-8")) for path in paths}
 
 
 @cache
 def fingerprint() -> int:
-    """Return a number that changes whenever the words of any language do."""
+    """Return a checksum that changes whenever any language's vocabulary does."""
     words = {code: {**parts, "examples": None} for code, parts in files().items()}
     return zlib.crc32(json.dumps(words).encode())
 
 
 def plain(text: str) -> str:
-    """Return a text in lower case and without accents, with each character in its old place."""
+    """Return a text in lower case and without accents, keeping every character's index."""
     return _unaccented(text.replace("İ", "i").lower())
 
 
 def entries(part: str) -> list[str]:
-    """Return the expressions of a part, the longest first."""
+    """Split the value of a part into its expressions, the longest first."""
     return sorted(filter(None, re.split(r",\s+|,?\n", part.strip())), key=len, reverse=True)
 
 
 @cache
 def pattern(language: str, part: str, name: str = "") -> re.Pattern[str]:
-    """Return what finds a part, or one named line of it, in a `plain` text.
+    """Compile a part, or only its entry `name`, for searching the output of `plain`.
 
-    Shops everywhere borrow English words, so those always count. If the language is "", the words
-    of all languages with an alphabet do.
+    English is always included, because shops everywhere borrow it. An unknown language ("")
+    includes all languages that have an alphabet.
     """
-    found = (_expression(files()[code], part, name) for code in _codes(language))
-    either = _unaccented("|".join(filter(None, found))).replace(" ", r"[\s-]?") or "(?!)"
-    either = _REPEATED.sub(lambda one: "{0,24}" if one[0] == "*" else "{1,24}", either)
-    either = _GROUP.sub("(?:", either).replace(r"\W", r"[^\w#%¤]")
-    return re.compile(f"{_EDGE}(?:{either}){_EDGE}")
+    expressions = (_expand_part(files()[code], part, name) for code in _applicable_codes(language))
+    regex = _unaccented("|".join(filter(None, expressions))).replace(" ", r"[\s-]?") or "(?!)"
+    regex = _REPEAT_PATTERN.sub(lambda match: "{0,24}" if match[0] == "*" else "{1,24}", regex)
+    regex = _CAPTURE_PATTERN.sub("(?:", regex).replace(r"\W", r"[^\w#%¤]")
+    return re.compile(f"{_WORD_BOUNDARY}(?:{regex}){_WORD_BOUNDARY}")
 
 
 @cache
 def table(language: str, part: str) -> Mapping[str, Any]:
-    """Return the named lines of a part, from the same files as `pattern`."""
-    lines = (files()[code].get(part, {}).items() for code in _codes(language))
-    return {plain(name): value for own in lines for name, value in own}
+    """Return a part that is a TOML table, merged from the same languages as in `pattern`."""
+    tables = (files()[code].get(part, {}).items() for code in _applicable_codes(language))
+    return {plain(name): value for items in tables for name, value in items}
 
 
 def named_matches(language: str, part: str, text: str) -> Iterator[tuple[str, re.Match[str]]]:
-    """Yield all that the lines of a part find in a `plain` text, each with its line's name."""
-    lines = (name for code in _codes(language) for name in files()[code].get(part, {}))
-    for name in dict.fromkeys(lines):
-        yield from ((name, found) for found in pattern(language, part, name).finditer(text))
+    """Yield (entry name, match) for all matches of a table's entries in normalised text."""
+    names = (name for code in _applicable_codes(language) for name in files()[code].get(part, {}))
+    for name in dict.fromkeys(names):
+        yield from ((name, match) for match in pattern(language, part, name).finditer(text))
 
 
-def _codes(language: str) -> list[str]:
+def _applicable_codes(language: str) -> list[str]:
     if language in files():
         return list(dict.fromkeys([language, ENGLISH]))
     return [code for code, parts in files().items() if parts["has_alphabet"]]
 
 
-def _expression(parts: Mapping[str, Any], part: str, name: str = "") -> str:
+def _expand_part(parts: Mapping[str, Any], part: str, name: str = "") -> str:
+    """Join a part's expressions into one regex, expanding references such as `<free>`."""
     if part == "number":
         return "|".join([r"\d+", *sorted(parts.get("numerals", ()), key=len, reverse=True)])
     words = parts.get(part, "")
     if isinstance(words, dict):
         words = words.get(name, "") if name else "\n".join(words.values())
-    either = "|".join(entries(words))
-    return re.sub(r"<(\w+)>", lambda other: f"({_expression(parts, other[1])})", either)
+    regex = "|".join(entries(words))
+    return re.sub(r"<(\w+)>", lambda match: f"({_expand_part(parts, match[1])})", regex)
 
 
 def _unaccented(text: str) -> str:
-    return _ACCENTED.sub(lambda found: _base_letter(found[0]), text)
+    return _ACCENTED_PATTERN.sub(lambda match: _base_letter(match[0]), text)
 
 
 @lru_cache(maxsize=2_000)

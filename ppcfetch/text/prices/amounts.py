@@ -1,7 +1,7 @@
-"""Find the prices and percentages in a text.
+"""Find the prices and percentages in an ad's text, such as "$80", "1.299,00 €" or "20%".
 
-Currency symbols are copied from Babel into a file, because loading all its locales would take 100
-MiB in every process.
+`terms` calls `find_amounts`, and then decides what each amount means. Currency symbols are copied
+from Babel into a file, because loading all its locales would take 100 MiB in every process.
 """
 
 import re
@@ -21,17 +21,18 @@ SYMBOLS_FILE = Path(__file__).with_name("currency_symbols.txt")
 """Codes and local symbols from Babel. `python -m tests.support.currencies` writes it."""
 PERCENT = "%"
 
-_UNMISTAKABLE = frozenset({"kr", "RM", "Rp", "Rs", "TL"})
-_ALSO_WORDS = frozenset(
+_SAFE_SHORT_UNITS = frozenset({"kr", "RM", "Rp", "Rs", "TL"})
+_AMBIGUOUS_CODES = frozenset(
     {"ALL", "AMD", "BAM", "BOB", "CAD", "COP", "CUP", "GEL", "MAD", "MOP", "PEN", "PHP", "SOS"}
     | {"TOP", "TRY"}
 )
-"""Codes that ads more often use for something else: TOP 10."""
-_THOUSANDTHS = frozenset({"BHD", "JOD", "KWD", "OMR", "TND", "DT", "د.ب.", "د.ك.", "د.ت.", "ر.ع."})
-"""Currencies with three decimal places."""
-_LENGTHS = frozenset({"100", "150", "200", "250", "300", "500", "1000"})
+"""Currency codes that ads more often use as words, as in "TOP 10"."""
+_THREE_DECIMAL_UNITS = frozenset(
+    {"BHD", "JOD", "KWD", "OMR", "TND", "DT", "د.ب.", "د.ك.", "د.ت.", "ر.ع."}
+)
+_COMMON_LENGTHS = frozenset({"100", "150", "200", "250", "300", "500", "1000"})
 """With these numbers, Ft more often means feet than forints."""
-_FORMATS = ("en", "de", "en_IN")
+_NUMBER_LOCALES = ("en", "de", "en_IN")
 """Locales whose number formats cover all others, once spaces and apostrophes are gone."""
 
 _MYRIAD = 10_000
@@ -39,9 +40,9 @@ _MYRIAD = 10_000
 
 _LETTER = "[A-Za-z\u00c0-\u052f]"
 _SPACE = "[ \u00a0\u202f]"
-# Digits that end a name, as in "S24 899 €", begin no group of thousands.
+# Matches "1 299", but not "24 899" in "S24 899 €", where the first digits end a name.
 _GROUPED = rf"(?:(?<![A-Za-z])|(?<=Rp|Rs|RM|kr))\d{{1,3}}(?:(?:{_SPACE}|['’])\d{{3}})+(?!\d)"
-# A wide comma also ends a clause, and no space follows it. So it needs three digits.
+# A full-width comma also ends clauses, with no space after it, so require exactly three digits.
 _WIDE_COMMA = r"(?<!\d{4})\uff0c\d{3}(?!\d)"
 _NUMBER = rf"(?<!\d)(?<!\d[.,])(?:{_GROUPED}|\d+)(?:[.,٫٬\uff0e]\d+|{_WIDE_COMMA})*"
 # "ct" needs a unit after it, because it also means carats and count.
@@ -50,13 +51,13 @@ _CENTS = (
     r"(?P<coin>p\b(?!\.m)| ?¢| ?(?i:ct\.?|c|cents?)(?=(?i: ?/ ?| pro | per | je | a )"
     r"(?i:kwh|min|km|mile|lit|sms)))"
 )
-_COINS = {"p": "£", "¢": "$"}
+_CURRENCY_BY_COIN = {"p": "£", "¢": "$"}
 _KRONOR = rf"(?P<kronor>{_NUMBER}):[-–](?!\d)"
 _NO_CENTS = r"(?:[.,:][-–]{1,2}(?!\d))?"
 _PERCENT = "[%٪％]"
-_USUAL = str.maketrans("٫٬\uff0e\uff0c", ".,.,", " \u00a0\u202f'’")
-_MODEL = re.compile(r"(?!USD|EUR|GBP|CHF)[A-Z]{2,3} ?\d\.\d|TL ?\d{1,2}")
-"""Letters of a currency that begin a model's name, as in "Runner TL 3.0"."""
+_ASCII_SEPARATORS = str.maketrans("٫٬\uff0e\uff0c", ".,.,", " \u00a0\u202f'’")
+_MODEL_NAME_PATTERN = re.compile(r"(?!USD|EUR|GBP|CHF)[A-Z]{2,3} ?\d\.\d|TL ?\d{1,2}")
+"""Matches a product model that looks like a price, such as "TL 3.0" in "Runner TL 3.0"."""
 _HAS_CENTS_OR_THOUSANDS = re.compile(r"\d[.,]\d\d|\d[ \u00a0\u202f'’]\d{3}")
 
 
@@ -65,7 +66,7 @@ class Amount:
     """A price or a percentage."""
 
     written: str
-    """As the text has it, such as `1.299,00 €`."""
+    """The matched text, such as `1.299,00 €`."""
     value: Decimal
     unit: str
     """`PERCENT`, or the currency as it is written: a `$` does not say whose dollar it is."""
@@ -74,62 +75,68 @@ class Amount:
 
     @property
     def currency(self) -> str:
-        """The unit in the one spelling that `£`, `GBP` and `pounds` have in common."""
-        return _currency_of(self.unit)
+        """The canonical unit, which is the same for `£`, `GBP` and `pounds`."""
+        return _canonical_currency(self.unit)
 
 
 def find_amounts(text: str) -> Iterator[Amount]:
     """Yield the prices and percentages of a text in their order."""
     position = 0
-    while _any_numeral().search(text, position) and (found := _pattern().search(text, position)):
-        amount = _amount_of(found)
-        if amount and (model := _model_number(text, amount)):
-            position = amount.start + model
+    while _numeral_pattern().search(text, position) and (
+        match := _amount_pattern().search(text, position)
+    ):
+        amount = _parse_match(match)
+        if amount and (model_length := _model_number_length(text, amount)):
+            position = amount.start + model_length
         elif amount:
             yield amount
-            position = found.end()
+            position = match.end()
         else:
-            position = max(found.end("leading"), found.end("before_unit"), found.start() + 1)
+            position = max(match.end("leading"), match.end("before_unit"), match.start() + 1)
 
 
-def _amount_of(found: re.Match[str]) -> Amount | None:
-    if found["small"]:
-        coins, currency = Decimal(found["small"].replace(",", ".")), _COINS.get(found["coin"][-1])
-        return Amount(found[0], coins / 100 if currency else coins, currency or "ct", *found.span())
-    if found["compound"]:
-        return Amount(found[0], _compound_value(found["compound"]), found["word"], *found.span())
-    number = found["after_unit"] or found["before_unit"] or found["kronor"]
-    unit = found["leading"] or found["trailing"] or ":-"
-    unit = PERCENT if _currency_of(unit) == PERCENT else unit
-    if cents := found["cents"]:
+def _parse_match(match: re.Match[str]) -> Amount | None:
+    """Convert a match of `_amount_pattern` to an amount, or to None if it is implausible."""
+    if match["small"]:
+        coins, currency = (
+            Decimal(match["small"].replace(",", ".")),
+            _CURRENCY_BY_COIN.get(match["coin"][-1]),
+        )
+        return Amount(match[0], coins / 100 if currency else coins, currency or "ct", *match.span())
+    if match["compound"]:
+        return Amount(match[0], _parse_cjk_number(match["compound"]), match["word"], *match.span())
+    number = match["after_unit"] or match["before_unit"] or match["kronor"]
+    unit = match["leading"] or match["trailing"] or ":-"
+    unit = PERCENT if _canonical_currency(unit) == PERCENT else unit
+    if cents := match["cents"]:
         number = f"{number.replace('.', '')},{cents}"
-    value = _value_of(number, unit)
-    if value is None or not _is_plausible(number, unit, is_leading=bool(found["leading"])):
+    value = _parse_number(number, unit)
+    if value is None or not _is_plausible(number, unit, is_leading=bool(match["leading"])):
         return None
-    if _MODEL.fullmatch(found[0]):
+    if _MODEL_NAME_PATTERN.fullmatch(match[0]):
         return None
-    if factor := found["factor"] or found["early_factor"]:
-        value *= _merged("multiples").get(factor.strip().lower(), 1)
+    if factor := match["factor"] or match["early_factor"]:
+        value *= _number_words("multiples").get(factor.strip().lower(), 1)
         value = Decimal(f"{value.normalize():f}")
-    return Amount(found[0], value, unit, *found.span())
+    return Amount(match[0], value, unit, *match.span())
 
 
-def _model_number(text: str, amount: Amount) -> int:
-    """Return how many characters of an amount end a name, as the 9 of "Pixel 9 799 €" does."""
-    first = re.match(r"(?:[2-9]|[1-9]\d) (?=[1-9]\d\d)", amount.written)
-    if first is None or amount.currency not in {"$", "£", "€", "CHF"}:
+def _model_number_length(text: str, amount: Amount) -> int:
+    """Return the length of a model number misread as thousands: "9 " in "Pixel 9 799 €"."""
+    prefix = re.match(r"(?:[2-9]|[1-9]\d) (?=[1-9]\d\d)", amount.written)
+    if prefix is None or amount.currency not in {"$", "£", "€", "CHF"}:
         return 0
-    before = plain(text[: amount.start]).split()[-1:]
-    return first.end() if before and pattern(ENGLISH, "models").fullmatch(before[0]) else 0
+    last_word = plain(text[: amount.start]).split()[-1:]
+    return prefix.end() if last_word and pattern(ENGLISH, "models").fullmatch(last_word[0]) else 0
 
 
-def _compound_value(number: str) -> Decimal:
-    """Return what a number such as `2만9천` or `1億2000万` means."""
+def _parse_cjk_number(number: str) -> Decimal:
+    """Parse a number such as `2만9천` (29,000) or `1億2000万`."""
     total = group = digits = Decimal(0)
     for part in re.findall(r"\d[\d.,]*|\S", number):
-        factor = _merged("multiples").get(part)
+        factor = _number_words("multiples").get(part)
         if factor is None:
-            digits = Decimal(_merged("numerals").get(part) or _value_of(part, "") or 0)
+            digits = Decimal(_number_words("numerals").get(part) or _parse_number(part, "") or 0)
         elif factor < _MYRIAD:
             group, digits = group + (digits or 1) * factor, Decimal(0)
         else:
@@ -139,19 +146,20 @@ def _compound_value(number: str) -> Decimal:
 
 
 @cache
-def _merged(part: str) -> Mapping[str, int]:
-    return {word: value for one in files().values() for word, value in one.get(part, {}).items()}
+def _number_words(part: str) -> Mapping[str, int]:
+    """Return the table "numerals" or "multiples", merged over all languages."""
+    return {word: value for file in files().values() for word, value in file.get(part, {}).items()}
 
 
-def _wide(part: str) -> str:
+def _cjk_characters(part: str) -> str:
     """Return the numerals or multiples that are Chinese, Japanese or Korean characters."""
-    words = (one for one in _merged(part) if len(one) == 1)
-    return "".join(one for one in words if unicodedata.east_asian_width(one) == "W")
+    words = (word for word in _number_words(part) if len(word) == 1)
+    return "".join(word for word in words if unicodedata.east_asian_width(word) == "W")
 
 
 @cache
-def _any_numeral() -> re.Pattern[str]:
-    return re.compile(rf"[\d{_wide('multiples')}]")
+def _numeral_pattern() -> re.Pattern[str]:
+    return re.compile(rf"[\d{_cjk_characters('multiples')}]")
 
 
 @cache
@@ -162,45 +170,48 @@ def _currency_words() -> Sequence[tuple[str, str]]:
 
 
 @lru_cache(maxsize=1_000)
-def _currency_of(unit: str) -> str:
-    named = (one for one, names in _currency_words() if re.fullmatch(names, unit, re.IGNORECASE))
-    return next(named, unit)
+def _canonical_currency(unit: str) -> str:
+    symbols = (
+        symbol for symbol, names in _currency_words() if re.fullmatch(names, unit, re.IGNORECASE)
+    )
+    return next(symbols, unit)
 
 
 @cache
-def _pattern() -> re.Pattern[str]:
+def _amount_pattern() -> re.Pattern[str]:
+    """Compile the regex for all notations: "$80", "50p", "3천원", "80 €" and "80:-"."""
     symbols = {*SYMBOLS_FILE.read_text(encoding="utf-8").split("\n")[:-1]}
     symbols |= {*entries(files()[FURTHER]["symbols"])}
     symbols |= {symbol.removesuffix(".") for symbol in symbols}
     signs = [sign for sign in map(chr, range(0x10000)) if unicodedata.category(sign) == "Sc"]
     symbols |= {f"{country}$" for country in ("A", "AU", "CA", "MX", "NT", "NZ", "S")} | {*signs}
-    named = "|".join(map(_as_word, sorted(symbols, key=lambda one: (-len(one), one))))
+    any_symbol = "|".join(map(_symbol_regex, sorted(symbols, key=lambda sign: (-len(sign), sign))))
     # A currency's name follows its number: "Euro 2028" is no price.
     words = "|".join(names for _currency, names in _currency_words())
     word = f"(?i:{words})(?!(?<={_LETTER}){_LETTER})"
-    wide = f"[{_wide('multiples')}]"
-    multiples = "|".join(map(re.escape, sorted(_merged("multiples"), key=len, reverse=True)))
-    factor = rf"(?: (?=\w\w))?(?i:{multiples})(?![^\W\d]|²)|{wide}"
-    digits = rf"(?:\d{{1,4}}(?:[.,]\d{{1,3}})?|[{_wide('numerals')}])"
+    cjk_factor = f"[{_cjk_characters('multiples')}]"
+    multiples = "|".join(map(re.escape, sorted(_number_words("multiples"), key=len, reverse=True)))
+    factor = rf"(?: (?=\w\w))?(?i:{multiples})(?![^\W\d]|²)|{cjk_factor}"
+    digits = rf"(?:\d{{1,4}}(?:[.,]\d{{1,3}})?|[{_cjk_characters('numerals')}])"
     # Without a digit before it, "만" may end a word: "오늘만 3천원" is 3,000, today only.
-    compound = rf"(?:(?<![\d.,])(?=\d)|(?<!\w))(?:{digits}?{wide} ?){{1,6}}{digits}?"
+    compound = rf"(?:(?<![\d.,])(?=\d)|(?<!\w))(?:{digits}?{cjk_factor} ?){{1,6}}{digits}?"
     # In "3 for 2 $5" and "Save 20 %15", a sign that touches the next number belongs to that one.
     return re.compile(
-        rf"(?P<leading>{named}|{_PERCENT}(?=\d)){_SPACE}?(?P<after_unit>{_NUMBER})"
+        rf"(?P<leading>{any_symbol}|{_PERCENT}(?=\d)){_SPACE}?(?P<after_unit>{_NUMBER})"
         rf"(?:(?P<factor>{factor})|{_NO_CENTS})|{_CENTS}|(?P<compound>{compound})(?P<word>{word})"
         rf"|(?:(?<![A-Z])|(?=\d\d?%))(?P<before_unit>{_NUMBER})(?:(?P<early_factor>{factor})|{_NO_CENTS})"
-        rf"{_SPACE}?(?P<trailing>{named}|{word}|{_PERCENT})(?:(?<=\d€)(?P<cents>\d\d))?"
+        rf"{_SPACE}?(?P<trailing>{any_symbol}|{word}|{_PERCENT})(?:(?<=\d€)(?P<cents>\d\d))?"
         rf"(?!(?<![\u4e00-\ud7af])\d)|{_KRONOR}"
     )
 
 
-def _as_word(symbol: str) -> str:
-    """Return a pattern that finds a symbol, but no part of a word. Some scripts have no spaces."""
+def _symbol_regex(symbol: str) -> str:
+    """Return a regex for a currency symbol that, in spaced scripts, is not part of a word."""
     if unicodedata.east_asian_width(symbol[0]) == "W" or symbol == "บาท":
         return symbol
     # A Chinese character may touch "NT$". A range of those would take a second to compile.
     letter = "[A-Za-z\u00c0-\u017f]" if symbol.isascii() else r"[^\W\d_]"
-    # It looks back after the first character, which lets the search skip most symbols at once.
+    # The lookbehind follows the first character, so that most symbols fail immediately.
     before = f"(?<!{letter}.)" if symbol[0].isalpha() else ""
     if re.fullmatch(r"[A-Z]{2}\$", symbol):  # A feed may glue it to a word: "BlueNZ$89".
         before = "(?<![A-Z].)"
@@ -209,28 +220,32 @@ def _as_word(symbol: str) -> str:
 
 
 def _is_plausible(number: str, unit: str, *, is_leading: bool) -> bool:
-    """Return whether it is a price: `4K`, `10 Ft`, `TOP 10` and `Euro 2028` are none."""
+    """Return whether a number and unit are likely money, unlike `4K`, `10 Ft` or `TOP 10`."""
     letters = unit.removesuffix(".")
     is_short = letters.isascii() and letters.isalpha() and len(letters) < len("USD")
-    if unit not in _ALSO_WORDS and (not is_short or letters in _UNMISTAKABLE or unit == "Fr."):
+    if unit not in _AMBIGUOUS_CODES and (
+        not is_short or letters in _SAFE_SHORT_UNITS or unit == "Fr."
+    ):
         return True
     if unit == "CAD" or (unit == "R" and is_leading):
         return len(number) > len("15") or (unit == "CAD" and not is_leading)
     if unit == "Ft" and len(number) > len("99") and not is_leading:
-        return number[-1] in "09" and number not in _LENGTHS
+        return number[-1] in "09" and number not in _COMMON_LENGTHS
     is_size = not is_leading and (len(letters) == 1 or letters == "KM")
     return not is_size and bool(_HAS_CENTS_OR_THOUSANDS.search(number))
 
 
-def _value_of(number: str, unit: str) -> Decimal | None:
-    """Return what a number means. Three digits after a single separator are thousands."""
-    usual = "".join(str(int(one)) if one.isdigit() else one for one in number.translate(_USUAL))
-    has_thousandths = unit in _THOUSANDTHS or unit == PERCENT or usual.startswith("0")
-    if re.fullmatch(r"\d{1,3}[.,]\d{3}", usual) and not has_thousandths:
-        return Decimal(re.sub("[.,]", "", usual))
-    if re.fullmatch(r"\d+([.,]\d+)?", usual):
-        return Decimal(usual.replace(",", "."))
-    for locale in _FORMATS:
+def _parse_number(number: str, unit: str) -> Decimal | None:
+    """Parse a number, or return None. "1.299" and "1,299" usually both mean 1299."""
+    digits = "".join(
+        str(int(char)) if char.isdigit() else char for char in number.translate(_ASCII_SEPARATORS)
+    )
+    has_thousandths = unit in _THREE_DECIMAL_UNITS or unit == PERCENT or digits.startswith("0")
+    if re.fullmatch(r"\d{1,3}[.,]\d{3}", digits) and not has_thousandths:
+        return Decimal(re.sub("[.,]", "", digits))
+    if re.fullmatch(r"\d+([.,]\d+)?", digits):
+        return Decimal(digits.replace(",", "."))
+    for locale in _NUMBER_LOCALES:
         with suppress(NumberFormatError, InvalidOperation):
-            return parse_decimal(usual, locale, strict=True)
+            return parse_decimal(digits, locale, strict=True)
     return None

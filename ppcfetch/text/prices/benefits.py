@@ -1,4 +1,4 @@
-"""What an offer gives the buyer, in a form by which offers can be sorted."""
+"""Reduce an offer to one comparable benefit, such as a price, so that reports can sort offers."""
 
 from collections.abc import Sequence
 from decimal import Decimal
@@ -10,7 +10,7 @@ from ppcfetch.text.prices.terms import AmountRole, OfferKind, Terms
 
 
 class Benefit(StrEnum):
-    """What an offer gives the buyer. One with a price and a discount counts as a price."""
+    """What an offer gives the buyer. A price with a discount counts as a price."""
 
     PRICE = "price"
     DISCOUNT = "discount"
@@ -28,14 +28,14 @@ class _Measure(NamedTuple):
 def measure_terms(terms: Terms | None) -> _Measure:
     """Return benefit, value, unit and written amount: "$9/mo" is a price of 9 `$/month`.
 
-    A mere sale and an unclear amount have no benefit.
+    The benefit is None for a sale without an amount, and for an amount of unknown role.
     """
     if terms is None:
         return _Measure()
     if prices := terms.of_role(AmountRole.PRICE):
-        return _measure(Benefit.PRICE, prices, f"/{terms.detail}" if terms.detail else "")
+        return _measure_amounts(Benefit.PRICE, prices, f"/{terms.detail}" if terms.detail else "")
     if (discounts := terms.of_role(AmountRole.DISCOUNT)) or terms.kind is OfferKind.BUNDLE:
-        return _measure(Benefit.DISCOUNT, discounts, "")
+        return _measure_amounts(Benefit.DISCOUNT, discounts, "")
     if terms.kind is OfferKind.TRIAL:
         return _Measure(Benefit.TRIAL, Decimal(terms.detail) if terms.detail else None, "days")
     # A threshold is the condition of something free, as in "Free delivery over £50".
@@ -45,7 +45,9 @@ def measure_terms(terms: Terms | None) -> _Measure:
     return _Measure()
 
 
-def _measure(benefit: Benefit, amounts: Sequence[Amount], per: str) -> _Measure:
+def _measure_amounts(benefit: Benefit, amounts: Sequence[Amount], unit_suffix: str) -> _Measure:
     if len(amounts) != 1:
         return _Measure(benefit)
-    return _Measure(benefit, amounts[0].value, amounts[0].currency + per, amounts[0].written)
+    return _Measure(
+        benefit, amounts[0].value, amounts[0].currency + unit_suffix, amounts[0].written
+    )

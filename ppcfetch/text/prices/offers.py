@@ -1,4 +1,4 @@
-"""Whether a headline makes an offer. Migration 0037 asks this of the events before it."""
+"""Detect offers in headlines. Migration 0037 uses this to classify older events."""
 
 from ppcfetch.text.prices.terms import read_terms
 

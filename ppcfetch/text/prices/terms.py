@@ -1,6 +1,8 @@
-"""What a phrase offers: amounts with their roles, a bundle, a free trial, a perk or a sale.
+"""Parse what a phrase of an ad offers: its *terms*.
 
-The words are in `ppcfetch.text.languages`, and the rule for the role of an amount is in `roles`.
+Terms are amounts with their roles ("Tents From $80" has a price of $80), a bundle, a free trial, a
+perk or a sale. `tracking.phrases` compares them to detect price changes. The vocabulary, in named
+lists such as "trial", is in `ppcfetch.text.languages`; `roles` classifies each amount.
 """
 
 import re
@@ -15,13 +17,15 @@ from ppcfetch.text.prices.amounts import PERCENT, Amount, find_amounts
 from ppcfetch.text.prices.roles import AmountRole as AmountRole  # noqa: PLC0414 - offered here too
 from ppcfetch.text.prices.roles import Mention, is_promise, role_of
 
-_REACH = 40
-"""Characters beside an amount that are looked at."""
-_PERK_REACH = 24
-"""Characters that may stand between "free" and what is free."""
-_DAYS = {"day": 1, "week": 7, "month": 30, "year": 365}
-_MARKS = re.compile("[#%¤]")
-_BARE_NUMBER = re.compile(r"(?<![\d.,])(?:[1-9]\d{0,2}(?:[, ]\d{3}){1,3}|[1-9]\d{1,6})(?![.,]?\d)")
+_CONTEXT_CHARS = 40
+"""This many characters on each side of an amount are used to classify it."""
+_MAX_PERK_GAP = 24
+"""At most this many characters may separate "free" from the thing that is free."""
+_PERIOD_DAYS = {"day": 1, "week": 7, "month": 30, "year": 365}
+_MARKER_PATTERN = re.compile("[#%¤]")
+_INTEGER_PATTERN = re.compile(
+    r"(?<![\d.,])(?:[1-9]\d{0,2}(?:[, ]\d{3}){1,3}|[1-9]\d{1,6})(?![.,]?\d)"
+)
 
 
 class OfferKind(StrEnum):
@@ -38,7 +42,7 @@ class OfferKind(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Term:
-    """An amount of an offer."""
+    """One amount of an offer, with its role."""
 
     role: AmountRole
     amount: Amount
@@ -53,44 +57,44 @@ class Terms:
     detail: str = ""
     """A price's period or unit, `finance` or `deposit`, a trial's days, `3/2`, or a perk's name."""
     former: Amount | None = None
-    """An earlier price that the phrase names itself."""
+    """An earlier price or list price stated in the phrase, as in "Was $80, Now $60"."""
     is_up_to: bool = False
+    """Whether an amount is an upper limit, as in "Up to 50% Off"."""
     language: str = ""
     """The code of the language in which the phrase was read, or "" if it is not known."""
     says_was: bool = False
-    """Whether `former` is the shop's own earlier price ("Was $80"), and no list price."""
+    """Whether `former` is the shop's own earlier price ("Was $80"), not a list price."""
 
     @property
     def signature(self) -> tuple[object, ...]:
-        """What is equal for all ways to write the same terms."""
-        amounts = ((one.role, one.amount.value, one.amount.currency) for one in self.amounts)
+        """A key that is equal for the same terms, however they are worded."""
+        amounts = ((term.role, term.amount.value, term.amount.currency) for term in self.amounts)
         return self.kind, self.detail, frozenset(amounts)
 
     def of_role(self, role: AmountRole) -> list[Amount]:
         """Return the amounts with a role, in the order of the text."""
-        return [one.amount for one in self.amounts if one.role is role]
+        return [term.amount for term in self.amounts if term.role is role]
 
 
 def read_terms(text: str, *, context: str = "", is_named: bool = True) -> Terms | None:
-    """Return what a phrase offers, or None if it is no offer.
+    """Parse the terms of a phrase, or return None if it offers nothing.
 
-    `context` is all words of its ad, which show the language, and whether the ad is for a job or a
-    prize. `is_named` says whether a neighbouring piece names a thing, which makes a price of an
-    amount that stands alone.
+    `context` is the ad's full text, which shows the language and whether the ad is for a job or a
+    prize. `is_named` says that a neighbouring phrase names a product, so a lone amount is a price.
     """
     language = language_of(text, context)
-    words = pattern(language, "ignored").sub(lambda found: "_" * len(found[0]), plain(text))
-    perk = _perk_in(words, language)
-    mentions = _mentions(text, words, language, has_perk=bool(perk), is_named=is_named)
-    mentions = [replace(one, ad=context) for one in mentions]
-    if terms := _with_amounts([one for one in mentions if not _perk_of_zero(one)]):
+    words = pattern(language, "ignored").sub(lambda match: "_" * len(match[0]), plain(text))
+    perk = _find_perk(words, language)
+    mentions = _find_mentions(text, words, language, has_perk=bool(perk), is_named=is_named)
+    mentions = [replace(mention, ad=context) for mention in mentions]
+    if terms := _amount_terms([mention for mention in mentions if not _perk_of_zero(mention)]):
         return terms
-    perk = _easier_payment(plain(text), language) or perk
+    perk = _payment_perk(plain(text), language) or perk
     perk = perk or next(filter(None, map(_perk_of_zero, mentions)), "")
-    if bundle := _bundle_in(words, language):
+    if bundle := _parse_bundle(words, language):
         return Terms(OfferKind.BUNDLE, detail=bundle, language=language)
     if pattern(language, "trial").search(words):
-        return Terms(OfferKind.TRIAL, detail=_days_in(words, language), language=language)
+        return Terms(OfferKind.TRIAL, detail=_trial_days(words, language), language=language)
     if perk:
         return Terms(OfferKind.PERK, detail=perk, language=language)
     is_sale = pattern(language, "sale").search(words) and not _is_vague(words, language)
@@ -98,72 +102,80 @@ def read_terms(text: str, *, context: str = "", is_named: bool = True) -> Terms 
 
 
 def changed_terms(old: Terms, new: Terms) -> list[tuple[Term, Term]]:
-    """Return the pairs of amounts with the same role and unit whose values differ, prices first."""
+    """Return (old, new) amounts of equal role and currency but different value, prices first."""
     return [
-        (Term(role, before), Term(role, now))
+        (Term(role, before), Term(role, after))
         for role in AmountRole
-        for before, now in zip(old.of_role(role), new.of_role(role), strict=False)
-        if before.currency == now.currency and before.value != now.value
+        for before, after in zip(old.of_role(role), new.of_role(role), strict=False)
+        if before.currency == after.currency and before.value != after.value
     ]
 
 
-def _mentions(
+def _find_mentions(
     text: str, words: str, language: str, *, has_perk: bool, is_named: bool
 ) -> list[Mention]:
+    """Return each amount in `text` with its context. `words` is the normalised text."""
     # In "$0 delivery", the amount only means "free".
-    found = [one for one in find_amounts(text) if one.value or not has_perk]
-    found = [one for one in found if words[one.start : one.end].strip("_")]
-    if language and all(one.unit == PERCENT for one in found):
-        found = sorted([*found, *_bare_prices(text, words, language)], key=lambda one: one.start)
-    if not found:
+    amounts = [amount for amount in find_amounts(text) if amount.value or not has_perk]
+    amounts = [amount for amount in amounts if words[amount.start : amount.end].strip("_")]
+    if language and all(amount.unit == PERCENT for amount in amounts):
+        amounts = sorted(
+            [*amounts, *_unitless_prices(text, words, language)], key=lambda amount: amount.start
+        )
+    if not amounts:
         return []
-    views = [_around(words, one, found) for one in found]
+    contexts = [_nearby_text(words, amount, amounts) for amount in amounts]
     promises = has_perk or is_promise(words.replace("0", "_"), language)
-    promises = promises or any(map(pattern(language, "discount").search, views))
-    return [Mention(*one, language, promises, is_named) for one in zip(found, views, strict=True)]
+    promises = promises or any(map(pattern(language, "discount").search, contexts))
+    return [
+        Mention(*pair, language, promises, is_named) for pair in zip(amounts, contexts, strict=True)
+    ]
 
 
-def _around(words: str, amount: Amount, amounts: Sequence[Amount]) -> str:
-    """Return the words near an amount, with the marks that the files of words use for amounts."""
-    start, end, parts = max(0, amount.start - _REACH), amount.end + _REACH, []
-    for one in (one for one in amounts if one.end > start and one.start < end):
-        mark = "¤" if one is not amount else "%" if one.unit == PERCENT else "#"
-        parts += [_MARKS.sub(" ", words[start : one.start]), mark]
-        start = one.end
-    return "".join([*parts, _MARKS.sub(" ", words[start:end])])
+def _nearby_text(words: str, amount: Amount, amounts: Sequence[Amount]) -> str:
+    """Return the text near an amount, with `#` or `%` for that amount and `¤` for the others."""
+    start, end, parts = max(0, amount.start - _CONTEXT_CHARS), amount.end + _CONTEXT_CHARS, []
+    for nearby in (nearby for nearby in amounts if nearby.end > start and nearby.start < end):
+        marker = "¤" if nearby is not amount else "%" if nearby.unit == PERCENT else "#"
+        parts += [_MARKER_PATTERN.sub(" ", words[start : nearby.start]), marker]
+        start = nearby.end
+    return "".join([*parts, _MARKER_PATTERN.sub(" ", words[start:end])])
 
 
-def _bare_prices(text: str, words: str, language: str) -> Iterator[Amount]:
-    """Yield the numbers that words show to be money, although they have no currency."""
-    for found in _BARE_NUMBER.finditer(text):
-        amount = Amount(found[0], Decimal(re.sub("[, ]", "", found[0])), "", *found.span())
+def _unitless_prices(text: str, words: str, language: str) -> Iterator[Amount]:
+    """Yield the numbers that have no currency, but that the nearby words mark as money."""
+    for match in _INTEGER_PATTERN.finditer(text):
+        amount = Amount(match[0], Decimal(re.sub("[, ]", "", match[0])), "", *match.span())
         is_percentage = words[amount.end :].lstrip().startswith(PERCENT)
-        around = _around(words, amount, [amount])
+        around = _nearby_text(words, amount, [amount])
         if not is_percentage and pattern(language, "bare_price").search(around):
             yield amount
 
 
-def _with_amounts(mentions: Sequence[Mention]) -> Terms | None:
+def _amount_terms(mentions: Sequence[Mention]) -> Terms | None:
+    """Build terms from a phrase's amounts, or return None if the amounts offer nothing."""
     amounts, former, period = [], None, ""
-    for place, mention in enumerate(mentions):
-        if _is_former(mention, mentions[place + 1 : place + 2]):
+    for index, mention in enumerate(mentions):
+        if _is_former_price(mention, mentions[index + 1 : index + 2]):
             former = mention.amount
         elif role := role_of(mention):
             amounts.append(Term(role, mention.amount))
             if role is AmountRole.PRICE and (per := mention.says("per")):
-                period = _period_in(per[0], mention.language)
+                period = _parse_period(per[0], mention.language)
             elif role is AmountRole.PRICE:
                 period = period or mention.named_by("units")
     if not amounts:
         return None
-    roles, first = {one.role for one in amounts}, mentions[0]
+    roles, first = {term.role for term in amounts}, mentions[0]
     if roles == {AmountRole.THRESHOLD} and first.language and not first.is_promise:
         return None  # A minimum order that earns nothing.
     if roles == {AmountRole.UNKNOWN}:
-        period = next(filter(None, (one.named_by("payment") for one in mentions)), "")
-    is_up_to = any(one.says("up_to") or one.says("ceiling") for one in mentions)
-    was = any(one.amount is former and one.says("was") for one in mentions)
-    return Terms(OfferKind.AMOUNT, tuple(amounts), period, former, is_up_to, first.language, was)
+        period = next(filter(None, (mention.named_by("payment") for mention in mentions)), "")
+    is_up_to = any(mention.says("up_to") or mention.says("ceiling") for mention in mentions)
+    says_was = any(mention.amount is former and mention.says("was") for mention in mentions)
+    return Terms(
+        OfferKind.AMOUNT, tuple(amounts), period, former, is_up_to, first.language, says_was
+    )
 
 
 def _perk_of_zero(mention: Mention) -> str:
@@ -173,80 +185,83 @@ def _perk_of_zero(mention: Mention) -> str:
     return mention.named_by("payment") or ("other" if role_of(mention) is AmountRole.PRICE else "")
 
 
-def _easier_payment(text: str, language: str) -> str:
+def _payment_perk(text: str, language: str) -> str:
     """Return `finance` for "Interest-Free Credit", `deposit` for "No Money Down", or ""."""
     return next((name for name, _words in named_matches(language, "free_payment", text)), "")
 
 
 def _is_vague(words: str, language: str) -> bool:
     """Return whether a phrase says that there is an offer and no more, as "Special Offer!" does."""
-    rest, found = pattern(language, "vague_offers").subn(" ", words)
-    is_sale = pattern(language, "sale").search(rest)
-    rest = pattern(language, "stop_words").sub("", rest)
-    return bool(found) and not is_sale and not any(map(str.isalpha, rest))
+    remainder, match_count = pattern(language, "vague_offers").subn(" ", words)
+    is_sale = pattern(language, "sale").search(remainder)
+    remainder = pattern(language, "stop_words").sub("", remainder)
+    return bool(match_count) and not is_sale and not any(map(str.isalpha, remainder))
 
 
-def _is_former(mention: Mention, following: Sequence[Mention]) -> bool:
-    """Return whether words call it an earlier price, or lead from it to a lower one."""
-    amount, said = mention.amount, mention.says("was") or mention.says("former")
-    if not said or not said[0].endswith("¤"):
-        return bool(said)
+def _is_former_price(mention: Mention, following: Sequence[Mention]) -> bool:
+    """Return whether an amount is called an earlier price, or leads on to a lower price."""
+    amount, match = mention.amount, mention.says("was") or mention.says("former")
+    if not match or not match[0].endswith("¤"):
+        return bool(match)
     return any(
-        one.amount.currency == amount.currency
-        and one.amount.value < amount.value
-        and role_of(one) in {AmountRole.PRICE, AmountRole.UNKNOWN}
-        for one in following
+        later.amount.currency == amount.currency
+        and later.amount.value < amount.value
+        and role_of(later) in {AmountRole.PRICE, AmountRole.UNKNOWN}
+        for later in following
     )
 
 
-def _bundle_in(words: str, language: str) -> str:
-    if found := pattern(language, "pay_for").search(words):
-        counts = _numbers_in(found[0], language)[:2] or [2]
+def _parse_bundle(words: str, language: str) -> str:
+    """Return "3/2" for "3 for 2" or "Buy 2, Get 1", "half" or a fraction of the price, or ""."""
+    if match := pattern(language, "pay_for").search(words):
+        counts = _parse_numbers(match[0], language)[:2] or [2]
         gets, pays = max(counts), min(counts) if counts[1:] else counts[0] - 1
         if pays < gets <= 3 * pays:
             return f"{gets}/{pays}"
-    if found := pattern(language, "get_more").search(words):
-        paid, free, *_ = *_numbers_in(found[0], language), 1, 1
+    if match := pattern(language, "get_more").search(words):
+        paid, free, *_ = *_parse_numbers(match[0], language), 1, 1
         return f"{paid + free}/{paid}"
-    if found := pattern(language, "part_price").search(words):
-        return found[0].replace(" ", "") if found[0][0].isnumeric() else "half"
+    if match := pattern(language, "part_price").search(words):
+        return match[0].replace(" ", "") if match[0][0].isnumeric() else "half"
     return ""
 
 
-def _days_in(words: str, language: str) -> str:
+def _trial_days(words: str, language: str) -> str:
     """Return for how many days a trial runs, or "" if the phrase does not say."""
-    found = pattern(language, "length").search(words)
-    if found is None:
+    match = pattern(language, "length").search(words)
+    if match is None:
         return ""
-    count, *_ = *_numbers_in(found[0], language), 1
-    return str(count * _DAYS.get(_period_in(found[0], language), 1))
+    count, *_ = *_parse_numbers(match[0], language), 1
+    return str(count * _PERIOD_DAYS.get(_parse_period(match[0], language), 1))
 
 
-def _period_in(words: str, language: str) -> str:
-    found = named_matches(language, "periods", words)
-    return max(found, key=lambda one: (one[1].end(), len(one[1][0])), default=("", None))[0]
+def _parse_period(words: str, language: str) -> str:
+    """Return the last period in a text, such as "month", or ""."""
+    matches = named_matches(language, "periods", words)
+    return max(matches, key=lambda pair: (pair[1].end(), len(pair[1][0])), default=("", None))[0]
 
 
-def _numbers_in(words: str, language: str) -> list[int]:
-    numerals, found = table(language, "numerals"), pattern(language, "number").findall(words)
-    return [int(one[:4]) if one.isdecimal() else numerals[one] for one in found]
+def _parse_numbers(words: str, language: str) -> list[int]:
+    numerals, numbers = table(language, "numerals"), pattern(language, "number").findall(words)
+    return [int(number[:4]) if number.isdecimal() else numerals[number] for number in numbers]
 
 
-def _perk_in(words: str, language: str) -> str:
-    """Return the name of the perk that stands nearest to a word such as "free", or ""."""
+def _find_perk(words: str, language: str) -> str:
+    """Return the name of the perk nearest to a word such as "free", or ""."""
     free = pattern(language, "free").search(words)
     if free is None:
         return ""
-    perk = _nearest_name(free, named_matches(language, "perks", words))
+    perk = _nearest_perk(free, named_matches(language, "perks", words))
     if perk == "other":
-        return _nearest_name(free, named_matches(language, "amenities", words)) or perk
+        return _nearest_perk(free, named_matches(language, "amenities", words)) or perk
     return perk
 
 
-def _nearest_name(free: re.Match[str], matches: Iterable[tuple[str, re.Match[str]]]) -> str:
+def _nearest_perk(free: re.Match[str], matches: Iterable[tuple[str, re.Match[str]]]) -> str:
+    """Return the name of the match nearest to `free`, preferring any name to "other"."""
     near = [
         (name == "other", gap, name)
-        for name, found in matches
-        if (gap := max(found.start() - free.end(), free.start() - found.end(), 0)) <= _PERK_REACH
+        for name, match in matches
+        if (gap := max(match.start() - free.end(), free.start() - match.end(), 0)) <= _MAX_PERK_GAP
     ]
     return min(near)[-1] if near else ""

@@ -1,4 +1,8 @@
-"""What a change from one offer to another is called, and whether OCR may have invented it."""
+"""Classify the change between two offers, and test whether an OCR error could explain it.
+
+The rules that detect price changes call these functions with `Terms`: the parsed amounts, trial
+length or bundle of one phrase in an ad.
+"""
 
 from collections.abc import Iterator
 from decimal import Decimal
@@ -7,13 +11,13 @@ from ppcfetch.text.prices.amounts import PERCENT
 from ppcfetch.text.prices.terms import AmountRole, OfferKind, Terms, changed_terms
 from ppcfetch.tracking.phrases.moves import MoveKind
 
-_CONFUSED = {"0": "8", "1": "7", "3": "8", "5": "6", "6": "5", "7": "1", "8": "039", "9": "8"}
-_IMPLAUSIBLE = 5
-"""A price that changes by this factor is more likely that of something else."""
-_USUAL = Decimal("0.2")
-"""A price change of up to this share surprises nobody."""
-_DIRECTED = frozenset({AmountRole.PRICE, AmountRole.DISCOUNT})
-"""Only with these roles is a change of an amount said to go up or down."""
+_LOOKALIKES = {"0": "8", "1": "7", "3": "8", "5": "6", "6": "5", "7": "1", "8": "039", "9": "8"}
+_MAX_PRICE_FACTOR = 5
+"""Prices that differ by more than this factor probably belong to different products."""
+_USUAL_CHANGE = Decimal("0.2")
+"""A price change of up to this fraction is ordinary."""
+_DIRECTED_ROLES = frozenset({AmountRole.PRICE, AmountRole.DISCOUNT})
+"""Only amounts with these roles are reported as going up or down."""
 
 
 def can_replace(old: Terms, new: Terms) -> bool:
@@ -28,51 +32,56 @@ def can_replace(old: Terms, new: Terms) -> bool:
 def name_change(old: Terms, new: Terms) -> tuple[MoveKind, float]:
     """Return the kind and the size of a change: from $80 to $60 is `LOWER_PRICE` and 0.25."""
     pairs = changed_terms(old, new)
-    roles = [now.role for _before, now in pairs]
-    if not pairs or not _DIRECTED.issuperset(roles) or roles.count(roles[0]) > 1:
+    roles = [after.role for _before, after in pairs]
+    if not pairs or not _DIRECTED_ROLES.issuperset(roles) or roles.count(roles[0]) > 1:
         return MoveKind.OFFER_CHANGED, 0
-    before, now = pairs[0]
-    was, value = before.amount.value, now.amount.value
-    is_paired = len(old.of_role(now.role)) == len(new.of_role(now.role))
+    before, after = pairs[0]
+    was, value = before.amount.value, after.amount.value
+    is_paired = len(old.of_role(after.role)) == len(new.of_role(after.role))
     # A plain $ may be another dollar than US$.
-    is_other_dollar = (before.amount.unit == "$") != (now.amount.unit == "$")
-    is_far = now.role is AmountRole.PRICE and _is_far(was, value)
-    if not is_paired or not was or is_other_dollar or is_far:
+    is_other_dollar = (before.amount.unit == "$") != (after.amount.unit == "$")
+    is_implausible = after.role is AmountRole.PRICE and _is_implausible_jump(was, value)
+    if not is_paired or not was or is_other_dollar or is_implausible:
         return MoveKind.OFFER_CHANGED, 0
-    if now.role is AmountRole.PRICE and len(new.amounts) == 1 and (old.is_up_to or new.is_up_to):
-        return MoveKind.OFFER_CHANGED, 0  # "Gifts Under $50" is a ceiling, and no thing's price.
-    if now.role is AmountRole.PRICE and now.amount.unit == PERCENT:
+    if after.role is AmountRole.PRICE and len(new.amounts) == 1 and (old.is_up_to or new.is_up_to):
+        return MoveKind.OFFER_CHANGED, 0  # "Gifts Under $50" is a ceiling, not a product's price.
+    if after.role is AmountRole.PRICE and after.amount.unit == PERCENT:
         return MoveKind.OFFER_CHANGED, 0  # A percentage of a percentage would only confuse.
-    size = float(abs(value - was) / (100 if now.amount.unit == PERCENT else was))
-    if now.role is AmountRole.DISCOUNT:
+    size = float(abs(value - was) / (100 if after.amount.unit == PERCENT else was))
+    if after.role is AmountRole.DISCOUNT:
         return MoveKind.BIGGER_DISCOUNT if value > was else MoveKind.SMALLER_DISCOUNT, size
     return MoveKind.HIGHER_PRICE if value > was else MoveKind.LOWER_PRICE, size
 
 
 def size_of_launch(terms: Terms) -> float:
-    """Return the share that a new offer takes off, as far as the offer says so."""
+    """Return the fraction that a new offer takes off, or a nominal 0.15 if it has no amounts."""
     prices = terms.of_role(AmountRole.PRICE)
     if terms.former and prices and terms.former.value > prices[0].value:
         return float(1 - prices[0].value / terms.former.value)
-    percents = [one.value for one in terms.of_role(AmountRole.DISCOUNT) if one.unit == PERCENT]
+    percents = [
+        amount.value for amount in terms.of_role(AmountRole.DISCOUNT) if amount.unit == PERCENT
+    ]
     return float(max(percents, default=0) / 100) or (0 if terms.amounts else 0.15)
 
 
 def may_be_misread(read: Terms, other: Terms, *, tolerance: float, any_digit: bool) -> bool:
-    """Return whether mending one digit or the decimal point gives about the other offer.
+    """Return whether the OCR result `read` could be `other` with a wrong digit or decimal point.
 
-    Unless `any_digit`, only digits that look alike are tried.
+    The corrected amount may differ by the fraction `tolerance`. Unless `any_digit` is set, only
+    look-alike digits are tried.
     """
     pairs = changed_terms(other, read)
     if read.kind is other.kind is OfferKind.TRIAL and read.detail and other.detail:
-        return Decimal(other.detail) in _mended(Decimal(read.detail), any_digit=False)
+        return Decimal(other.detail) in _ocr_corrections(Decimal(read.detail), any_digit=False)
     if len(pairs) != 1:
         return False
-    wanted, value = (one.amount.value for one in pairs[0])
-    margin = wanted * Decimal(tolerance)
-    if abs(value - wanted) <= margin:
+    expected, value = (term.amount.value for term in pairs[0])
+    margin = expected * Decimal(tolerance)
+    if abs(value - expected) <= margin:
         return False
-    return any(abs(one - wanted) <= margin for one in _mended(value, any_digit=any_digit))
+    return any(
+        abs(fixed - expected) <= margin for fixed in _ocr_corrections(value, any_digit=any_digit)
+    )
 
 
 def may_be_reversed(read: Terms, other: Terms) -> bool:
@@ -80,19 +89,24 @@ def may_be_reversed(read: Terms, other: Terms) -> bool:
     pairs = changed_terms(other, read)
     if not pairs or pairs[0][0].role is not AmountRole.PRICE:
         return False
-    known, value = (one.amount.value for one in pairs[0])
-    margin = max(abs(value - known), known * _USUAL)
-    mended = (one for one in _mended(value, any_digit=False) if abs(one - known) <= margin)
-    return any((one > known) != (value > known) for one in mended)
+    baseline, value = (term.amount.value for term in pairs[0])
+    margin = max(abs(value - baseline), baseline * _USUAL_CHANGE)
+    candidates = (
+        fixed
+        for fixed in _ocr_corrections(value, any_digit=False)
+        if abs(fixed - baseline) <= margin
+    )
+    return any((fixed > baseline) != (value > baseline) for fixed in candidates)
 
 
-def _is_far(one: Decimal, other: Decimal) -> bool:
-    return max(one, other) > _IMPLAUSIBLE * min(one, other)
+def _is_implausible_jump(first: Decimal, second: Decimal) -> bool:
+    return max(first, second) > _MAX_PRICE_FACTOR * min(first, second)
 
 
-def _mended(value: Decimal, *, any_digit: bool) -> Iterator[Decimal]:
+def _ocr_corrections(value: Decimal, *, any_digit: bool) -> Iterator[Decimal]:
+    """Yield the values that OCR could have misread as `value`."""
     yield from (value * 100, value / 100)
     text = f"{value:f}"
-    for place, digit in enumerate(text):
-        for other in "0123456789" if any_digit and digit != "." else _CONFUSED.get(digit, ""):
-            yield Decimal(text[:place] + other + text[place + 1 :])
+    for index, digit in enumerate(text):
+        for other in "0123456789" if any_digit and digit != "." else _LOOKALIKES.get(digit, ""):
+            yield Decimal(text[:index] + other + text[index + 1 :])

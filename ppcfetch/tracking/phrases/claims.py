@@ -1,6 +1,8 @@
-"""Compare the moves that earlier rules have stored with what the present rules find.
+"""Reconcile stored moves with what the rules detect after they have changed.
 
-A stored cut from $80 to $60 may become "now says", in the same event, so that it is not sent again.
+A *move* is a change in ads' text, such as a price cut, and a *claim* is a move stored by earlier
+rules. `postgres.rules_upgrade` corrects, keeps or withdraws each claim. A correction reuses the
+claim's event, so users are not notified again. A `Sighting` is a phrase in one version of an ad.
 """
 
 from collections import defaultdict
@@ -17,7 +19,7 @@ from ppcfetch.tracking.phrases.offer_keys import variant_number
 
 
 class Claim(NamedTuple):
-    """A stored move, whose IDs are those of earlier rules, with the texts of its phrases."""
+    """A move stored by earlier rules. Its phrase IDs are obsolete, so it carries the texts."""
 
     finding: Finding
     text: str
@@ -27,83 +29,89 @@ class Claim(NamedTuple):
 def correct_claims(
     history: History, found: Iterable[Finding], claims: Iterable[Claim]
 ) -> list[tuple[Finding, int | None]]:
-    """Return each new finding that corrects a claim, with the ID of that claim's event.
+    """Pair each move in `found` that corrects a claim with the ID of that claim's event.
 
-    Both are about the same words of the same ad, within a week.
+    A move corrects a claim about the same text in the same ad, at most a week apart.
     """
-    by_words: defaultdict[tuple[str, str, str], list[Claim]] = defaultdict(list)
-    for claim in (one for one in claims if not one.finding.away_since):
+    by_ad_text: defaultdict[tuple[str, str, str], list[Claim]] = defaultdict(list)
+    for claim in (claim for claim in claims if not claim.finding.away_since):
         for creative in claim.finding.creative_ids:
-            by_words[claim.finding.advertiser_id, creative, claim.text].append(claim)
-    taken: dict[int | None, Finding] = {}
-    for finding in (
-        sorted(found, key=lambda one: (one.move.is_minor, not one.move.old_topic))
-        if by_words
+            by_ad_text[claim.finding.advertiser_id, creative, claim.text].append(claim)
+    by_event_id: dict[int | None, Finding] = {}
+    # Each claim is matched once, so major moves choose first, and changes before launches.
+    for dated in (
+        sorted(found, key=lambda dated: (dated.move.is_minor, not dated.move.old_topic))
+        if by_ad_text
         else ()
     ):
-        move = finding.move
-        shown = [
-            (finding.advertiser_id, finding.creative_ids[0], history.phrases[move.phrase_id].text)
+        move = dated.move
+        ad_texts = [
+            (dated.advertiser_id, dated.creative_ids[0], history.phrases[move.phrase_id].text)
         ]
         is_change = move.old_topic and move.wording
         key = variant_number(history.phrases[move.phrase_id]) if is_change else move.topic
-        shown += ((*one.ad, phrase.text) for one, phrase in history.sightings[key])
-        same = (one for key in shown for one in by_words.get(key, ()))
-        free = [one for one in same if one.finding.event_id not in taken]
-        nearest = min(free, key=lambda one: abs(one.finding.day - finding.day), default=None)
-        if nearest and abs(nearest.finding.day - finding.day) <= RECENT:
-            taken[nearest.finding.event_id] = finding
-            _inherit(history, finding, nearest)
-    return [(finding, event_id) for event_id, finding in taken.items()]
+        ad_texts += ((*version.ad, phrase.text) for version, phrase in history.sightings[key])
+        candidates = (claim for key in ad_texts for claim in by_ad_text.get(key, ()))
+        unmatched = [claim for claim in candidates if claim.finding.event_id not in by_event_id]
+        nearest = min(unmatched, key=lambda claim: abs(claim.finding.day - dated.day), default=None)
+        if nearest and abs(nearest.finding.day - dated.day) <= RECENT:
+            by_event_id[nearest.finding.event_id] = dated
+            _copy_observations(history, dated, nearest)
+    return [(dated, event_id) for event_id, dated in by_event_id.items()]
 
 
-def _inherit(history: History, finding: Finding, claim: Claim) -> None:
-    """Copy from a stored move what only the checks of that time saw, such as a pause of its ads."""
-    move, stored = finding.move, claim.finding.move
+def _copy_observations(history: History, dated: Finding, claim: Claim) -> None:
+    """Copy from a claim what could only be observed at the time, such as a pause of its ads."""
+    move, stored = dated.move, claim.finding.move
     move = replace(
         move, is_inferred=stored.is_inferred, is_earliest=move.is_earliest and stored.is_inferred
     )
     if move.old_phrase_id and history.phrases[move.old_phrase_id].text == claim.old_text:
         has_paused = stored.follows_pause or stored.kind in SETTLED.values()
         move = replace(move, follows_pause=move.follows_pause or has_paused)
-    finding.move = move
+    dated.move = move
 
 
 class ClaimReview:
-    """Keeps or withdraws the stored moves that the present rules have not found again."""
+    """Decides whether to keep the claims that the current rules have not detected again."""
 
     def __init__(self, judge: Judge, history: History, found: Findings) -> None:
-        self._judge, self._history, self._found = judge, history, found
+        self._judge, self._history, self._moves = judge, history, found
 
     def uphold(self, claim: Claim, versions: Sequence[Version]) -> Finding | None:
-        """Return a claim in the present IDs if it still holds, given the versions of its ads.
+        """Return a claim's move with current phrase IDs, or None if it is no longer valid.
 
-        The dates of ads do not show that they paused. So only the checks of that time could see an
-        end before a pause, and what came after it.
+        `versions` are those of the claim's ads. Ad dates do not show past pauses, so an ending
+        before a pause, and the relaunch or return after it, cannot be detected again.
         """
         stored = claim.finding
-        until_then = [one for one in versions if one.first_day <= stored.day]
+        until_then = [version for version in versions if version.first_day <= stored.day]
         new = self._last_sighting(until_then, stored.creative_ids, claim.text)
         if new is None:
             return None
         if stored.away_since:
-            held = self._ending(stored, new)
+            confirmed = self._confirm_ending(stored, new)
         elif stored.move.kind is MoveKind.NEW_OFFER:
-            held = self._relaunch(stored, new)
+            confirmed = self._confirm_relaunch(stored, new)
         else:
             old = self._last_sighting(until_then, [stored.old_creative_id], claim.old_text)
-            held = self._return(stored, new, old) if old else None
-        if held is None:
+            confirmed = self._confirm_return(stored, new, old) if old else None
+        if confirmed is None:
             return None
-        _inherit(self._history, held, claim)
-        return self._found.note(replace(stored, move=replace(held.move, share=stored.move.share)))
+        _copy_observations(self._history, confirmed, claim)
+        return self._moves.note(
+            replace(stored, move=replace(confirmed.move, share=stored.move.share))
+        )
 
-    def _ending(self, stored: Finding, last: Sighting) -> Finding | None:
+    def _confirm_ending(self, stored: Finding, last: Sighting) -> Finding | None:
+        """Confirm an ending, unless other ads kept the phrase or the end is already recorded."""
         topic, since = last.phrase.topic, stored.away_since or stored.day
-        sample, end = self._history.sample(topic), self._found.ended.get(topic)
-        final = [one for one in sample if one.version.creative_id in stored.creative_ids]
-        others = (one.version for one in sample if one not in final)
-        was_shown = any(one.first_day < stored.day and one.last_day > since for one in others)
+        sample, end = self._history.sample(topic), self._moves.ended.get(topic)
+        final = [
+            sighting for sighting in sample if sighting.version.creative_id in stored.creative_ids
+        ]
+        others = (sighting.version for sighting in sample if sighting not in final)
+        was_shown = any(ad.first_day < stored.day and ad.last_day > since for ad in others)
         if was_shown or (end and abs(end.day - stored.day) < RECENT):
             return None
         kind = self._judge.kind_of_ending(topic, final or [last])
@@ -111,13 +119,15 @@ class ClaimReview:
             kind = stored.move.kind  # The ads may have been edited since.
         return finding_of(kind, stored.day, [last]) if kind else None
 
-    def _relaunch(self, stored: Finding, new: Sighting) -> Finding | None:
-        end = self._found.ended.get(new.phrase.topic)
+    def _confirm_relaunch(self, stored: Finding, new: Sighting) -> Finding | None:
+        """Confirm an offer's launch if the same offer had ended before it."""
+        end = self._moves.ended.get(new.phrase.topic)
         if end is None or end.move.kind is not MoveKind.OFFER_ENDED or end.day > stored.day:
             return None
         return finding_of(MoveKind.NEW_OFFER, stored.day, [new], size=stored.move.size)
 
-    def _return(self, stored: Finding, new: Sighting, old: Sighting) -> Finding | None:
+    def _confirm_return(self, stored: Finding, new: Sighting, old: Sighting) -> Finding | None:
+        """Confirm a change of amount that an older ad made by resuming."""
         is_resumed = new.version.first_day < stored.day
         is_change = is_resumed and new.phrase.terms and old.phrase.terms
         return self._judge.offers.change_between(new, old, stored.day) if is_change else None
@@ -125,11 +135,11 @@ class ClaimReview:
     def _last_sighting(
         self, versions: Sequence[Version], creatives: Sequence[str | None], text: str | None
     ) -> Sighting | None:
-        shown = (
+        sightings = (
             Sighting(version, phrase)
             for version in versions
             if version.creative_id in creatives
             for phrase in self._history.topics_in(version).values()
             if phrase.text == text
         )
-        return max(shown, key=lambda one: one.version.first_day, default=None)
+        return max(sightings, key=lambda sighting: sighting.version.first_day, default=None)

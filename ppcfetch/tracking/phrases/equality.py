@@ -1,7 +1,10 @@
-"""Whether two phrases, or two whole ads, are equal but for one amount.
+"""Test whether two offers, or two whole ads, are identical except for one amount.
 
-No word, sign or date is left out. Case does not count, nor do the letters that OCR confuses if one
-of the texts was read from a picture.
+`levels` uses this to tell a price change from another product's price. Every word, symbol and date
+counts, but case does not. If either text came from OCR, look-alike letters are equal too.
+
+A `Sighting` is one phrase (headline part, sentence or title) in one version of an ad. Phrases with
+the same meaning or amounts share a `topic`. A *bare* amount, like "From $80", names no product.
 """
 
 import re
@@ -17,61 +20,75 @@ from ppcfetch.tracking.phrases.keys import is_near, key_of, without_amounts
 from ppcfetch.tracking.phrases.phrase import JOINT, Phrase, terms_of
 from ppcfetch.tracking.phrases.splitting import is_cut
 
-_DIGITS_AND_SIGNS = re.compile(r"\d+|[^\w\s.,:;!'’®™–—-]")
-_NUMBERS = re.compile(r"(?<![^\W\d]{2})\d+(?![^\W\d]{2})|\d\d+|\+")
-"""Leaves out the digit in "Fr0m"."""
+_SYMBOL_PATTERN = re.compile(r"\d+|[^\w\s.,:;!'’®™–—-]")
+_NUMBER_PATTERN = re.compile(r"(?<![^\W\d]{2})\d+(?![^\W\d]{2})|\d\d+|\+")
+"""Matches numbers and "+", but not a misread letter such as the 0 in "Fr0m"."""
 
 
 def are_equal_ads(history: History, new: Sighting, old: Sighting) -> bool:
     """Return whether two whole ads differ only in one amount and in the order of their phrases."""
     if len(new.version.phrase_ids) != len(old.version.phrase_ids):
         return False
-    if not _have_same_words(new.phrase, old.phrase):
+    if not _differ_in_one_amount(new.phrase, old.phrase):
         return False
-    ours, theirs = (history.phrases_in(one.version) for one in (new, old))
-    if terms_of(new.phrase).of_role(AmountRole.PRICE) and not any(one.words for one in ours):
-        return False  # Only a picture says what costs so much.
-    # What is cut off the offer or the headline may be the model or the town.
+    new_ad, old_ad = (history.phrases_in(sighting.version) for sighting in (new, old))
+    if terms_of(new.phrase).of_role(AmountRole.PRICE) and not any(
+        phrase.words for phrase in new_ad
+    ):
+        return False  # Only the ad's image shows which product the price is for.
+    # Truncation may have removed the model or town that distinguishes the ads.
     if is_cut(new.phrase.text) or any(map(is_cut, new.phrase.headline.split(JOINT))):
         return False
-    if _may_be_reversed_route(new.phrase, ours, theirs):
+    if _may_be_reversed_route(new.phrase, new_ad, old_ad):
         return False
-    # In "Sofas - £399 - Beds - £199", the order says which price is whose.
-    if len({one.topic for one in ours if one.is_bare and one.place is new.phrase.place}) <= 1:
-        ours, theirs = sorted(ours, key=_sort_key), sorted(theirs, key=_sort_key)
+    # Ignore the order, unless it assigns prices to products: "Sofas - £399 - Beds - £199".
+    if (
+        len(
+            {
+                phrase.topic
+                for phrase in new_ad
+                if phrase.is_bare and phrase.place is new.phrase.place
+            }
+        )
+        <= 1
+    ):
+        new_ad, old_ad = sorted(new_ad, key=_sort_key), sorted(old_ad, key=_sort_key)
     is_exact = new.version.picture is None and old.version.picture is None
-    allowed = _changes(new.phrase, old.phrase)
+    offer_change = _changed_values(new.phrase, old.phrase)
     return all(
-        _is_same_text(_frame(one), _frame(other), is_exact=is_exact)
-        and (one.text == other.text or _changes(one, other) <= allowed)
-        for one, other in zip(ours, theirs, strict=True)
+        _is_same_text(_masked_text(new_phrase), _masked_text(old_phrase), is_exact=is_exact)
+        and (
+            new_phrase.text == old_phrase.text
+            or _changed_values(new_phrase, old_phrase) <= offer_change
+        )
+        for new_phrase, old_phrase in zip(new_ad, old_ad, strict=True)
     )
 
 
-def _may_be_reversed_route(offer: Phrase, ours: list[Phrase], theirs: list[Phrase]) -> bool:
+def _may_be_reversed_route(offer: Phrase, new_ad: list[Phrase], old_ad: list[Phrase]) -> bool:
     """Return whether two ads are like "London - Paris - From £49" and "Paris - London - £79"."""
-    swapped = {(second.topic, first.topic) for first, second in pairwise(theirs)}
+    swapped = {(second.topic, first.topic) for first, second in pairwise(old_ad)}
     has_swapped_names = any(
-        (first.topic, second.topic) in swapped and _is_name(first) and _is_name(second)
-        for first, second in pairwise(ours)
+        (first.topic, second.topic) in swapped and _is_short_name(first) and _is_short_name(second)
+        for first, second in pairwise(new_ad)
     )
-    journeys = (pattern(ENGLISH, "journeys").search(plain(one.text)) for one in ours)
+    journeys = (pattern(ENGLISH, "journeys").search(plain(phrase.text)) for phrase in new_ad)
     return has_swapped_names and (offer.is_bare or any(journeys))
 
 
-def _is_name(phrase: Phrase) -> bool:
+def _is_short_name(phrase: Phrase) -> bool:
     return bool(phrase.words) and not phrase.terms and phrase.text.count(" ") <= 1
 
 
 def are_comparable(history: History, new: Sighting, old: Sighting) -> bool:
-    """Return whether two ads are worth quoting side by side.
+    """Return whether two ads' offers are similar enough to quote side by side.
 
     Google recombines headlines, so "Tents - From $80 - Oakly" may be followed by "Free Returns -
-    Tents - From $60". The words of a bare amount are the phrases that no ad showed without it.
+    Tents - From $60". A bare amount is taken to belong to the phrases never shown without it.
     """
     if new.phrase.topic == old.phrase.topic or new.phrase.advertiser_id != old.phrase.advertiser_id:
         return False
-    if _have_same_words(new.phrase, old.phrase) or _may_say_was_of(new.phrase, old.phrase):
+    if _differ_in_one_amount(new.phrase, old.phrase) or _is_was_price_for(new.phrase, old.phrase):
         return True
     day = new.version.first_day
     is_followed = day - LAG <= old.version.last_day < day
@@ -79,77 +96,84 @@ def are_comparable(history: History, new: Sighting, old: Sighting) -> bool:
         return False
     if not can_replace(terms_of(old.phrase), terms_of(new.phrase)):
         return False
-    words = set(old.phrase.words)
+    product_words = set(old.phrase.words)
     for phrase in history.phrases_in(old.version):
         if not phrase.terms and phrase.text in old.phrase.own_words.split(JOINT):
-            ads = (one for one, _ in history.sample(phrase.topic, phrase.advertiser_id))
-            before = (one for one in ads if one.first_day < day <= one.last_day + RECENT)
-            if all(old.phrase.topic in history.topics_in(one) for one in before):
-                words |= phrase.words
-    return bool(words) and words <= new.phrase.subject
+            ads = (ad for ad, _ in history.sample(phrase.topic, phrase.advertiser_id))
+            recent_ads = (ad for ad in ads if ad.first_day < day <= ad.last_day + RECENT)
+            if all(old.phrase.topic in history.topics_in(ad) for ad in recent_ads):
+                product_words |= phrase.words
+    return bool(product_words) and product_words <= new.phrase.subject
 
 
 @lru_cache(maxsize=1_000)
-def _have_same_words(new: Phrase, old: Phrase) -> bool:
-    """Return whether two offers have the same words of their own, and differ in one amount."""
+def _differ_in_one_amount(new: Phrase, old: Phrase) -> bool:
+    """Return whether two offers have the same wording, and differ in exactly one amount."""
     is_comparable = is_same_wording(new, old) and can_replace(terms_of(old), terms_of(new))
-    return is_comparable and len(_changes(new, old)) == 1
+    return is_comparable and len(_changed_values(new, old)) == 1
 
 
 def is_same_wording(one: Phrase, other: Phrase) -> bool:
-    """Return whether two offers are equal but for their amounts and one misread letter."""
-    return _are_alike(one.own_words, other.own_words, is_exact=one.is_exact and other.is_exact)
+    """Return whether two offers are equal except for their amounts and one misread letter."""
+    return _is_nearly_same_text(
+        one.own_words, other.own_words, is_exact=one.is_exact and other.is_exact
+    )
 
 
 def names_old_price(new: Phrase, old: Phrase) -> bool:
     """Return whether a new "Tents: Was $80, Now $60" names the price of an old "Tents Only $80"."""
     former = terms_of(new).former
-    if not (former and _may_say_was_of(new, old)):
+    if not (former and _is_was_price_for(new, old)):
         return False
     was, _now = changed_terms(terms_of(old), terms_of(new))[0]
     return was.amount.value == former.value
 
 
-def _may_say_was_of(new: Phrase, old: Phrase) -> bool:
-    """After "Tents Only $50", the words "Tents: Was $80, Now $60" must not pass for a cut."""
+def _is_was_price_for(new: Phrase, old: Phrase) -> bool:
+    """Return whether `new` is a "was/now" price for the same product as `old`.
+
+    The two must be compared: after "Tents Only $50", "Tents: Was $80, Now $60" is not a cut.
+    """
     if not (new.says_was and can_replace(terms_of(old), terms_of(new))):
         return False
     fewer, more = sorted((new.subject, old.subject), key=len)
     return bool(fewer) and fewer <= more
 
 
-def _changes(new: Phrase, old: Phrase) -> set[tuple[object, object]]:
-    """Return each pair of an old and a new value that differ, in the order of two phrases."""
-    pairs = zip(_values(old), _values(new), strict=False)
+def _changed_values(new: Phrase, old: Phrase) -> set[tuple[object, object]]:
+    """Return the (old, new) values that differ, pairing the phrases' amounts in order."""
+    pairs = zip(_offer_values(old), _offer_values(new), strict=False)
     return {(was, now) for was, now in pairs if was != now}
 
 
-def _values(phrase: Phrase) -> list[object]:
+def _offer_values(phrase: Phrase) -> list[object]:
     if (terms := phrase.terms) is None:
         return []
-    amounts = [*(one.amount for one in terms.amounts), terms.former]
-    return [(one.value, one.currency) for one in amounts if one] or [terms.detail]
+    amounts = [*(term.amount for term in terms.amounts), terms.former]
+    return [(amount.value, amount.currency) for amount in amounts if amount] or [terms.detail]
 
 
-def _frame(phrase: Phrase) -> str:
+def _masked_text(phrase: Phrase) -> str:
     return without_amounts(phrase.text, phrase.terms)
 
 
 def _sort_key(phrase: Phrase) -> str:
-    return key_of(_frame(phrase))
+    return key_of(_masked_text(phrase))
 
 
-def _is_same_text(one: str, other: str, *, is_exact: bool) -> bool:
+def _is_same_text(first: str, second: str, *, is_exact: bool) -> bool:
     if is_exact:
-        return one.casefold() == other.casefold()
-    has_same_signs = _DIGITS_AND_SIGNS.findall(one) == _DIGITS_AND_SIGNS.findall(other)
-    return has_same_signs and key_of(one) == key_of(other)
+        return first.casefold() == second.casefold()
+    has_same_signs = _SYMBOL_PATTERN.findall(first) == _SYMBOL_PATTERN.findall(second)
+    return has_same_signs and key_of(first) == key_of(second)
 
 
 @lru_cache(maxsize=50_000)
-def _are_alike(one: str, other: str, *, is_exact: bool) -> bool:
+def _is_nearly_same_text(one: str, other: str, *, is_exact: bool) -> bool:
     if is_exact:
         return one.casefold() == other.casefold()
-    ours, theirs = key_of(one), key_of(other)
-    has_same_numbers = ours == theirs or _NUMBERS.findall(one) == _NUMBERS.findall(other)
-    return has_same_numbers and is_near(ours, theirs)
+    first_key, second_key = key_of(one), key_of(other)
+    has_same_numbers = first_key == second_key or _NUMBER_PATTERN.findall(
+        one
+    ) == _NUMBER_PATTERN.findall(other)
+    return has_same_numbers and is_near(first_key, second_key)

@@ -1,4 +1,8 @@
-"""Gather the ads that bear on an amount: those with the same words, before and beside it."""
+"""Collect the ads to compare with a new amount: those that show other amounts in the same words.
+
+`offer_moves` uses the result to decide whether a price has changed. A `Sighting` is one phrase in
+one version of an ad. Offers with equal amounts share a `topic`; a *wording* ignores the amount.
+"""
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
@@ -31,76 +35,81 @@ _DAY = timedelta(days=1)
 def split_by_wording(
     history: History, shown: Iterable[Sighting], earlier: Iterable[Sighting], replaced: set[Version]
 ) -> Iterator[tuple[list[Sighting], list[Sighting]]]:
-    """Split the new ads with $60 into "Tents $60" and "Boots $60", each with similar older ads."""
+    """Yield (new sightings, similar older ones) for each wording: "Tents $60", "Boots $60".
 
-    def keys(one: Sighting) -> tuple[object, ...]:
-        return wording_number(one.phrase), history.rest_of(one), one.version.ad
+    The older ones include matches in `earlier`, and in the versions that edits have `replaced`.
+    """
 
-    known, wordings = defaultdict(list), defaultdict(list)
+    def lookup_keys(sighting: Sighting) -> tuple[object, ...]:
+        return wording_number(sighting.phrase), history.rest_of(sighting), sighting.version.ad
+
+    older_by_key, by_wording = defaultdict(list), defaultdict(list)
     edited = (
-        Sighting(ad, one)
-        for ad in sorted(replaced, key=lambda one: one.ad)
-        for one in history.offers_in(ad)
+        Sighting(ad, offer)
+        for ad in sorted(replaced, key=lambda version: version.ad)
+        for offer in history.offers_in(ad)
     )
-    for one in (*edited, *earlier):
-        for key in keys(one):
-            known[key].append(one)
-    for one in shown:
-        wordings[one.phrase.advertiser_id, wording_number(one.phrase)].append(one)
-    for own in wordings.values():
-        wanted = dict.fromkeys(key for one in own[:SAMPLE] for key in keys(one))
-        alike = [one for key in wanted for one in known[key][-COUNTED:]]
-        yield own, alike + history.beside_same_phrases(own[0])
+    for sighting in (*edited, *earlier):
+        for key in lookup_keys(sighting):
+            older_by_key[key].append(sighting)
+    for sighting in shown:
+        by_wording[sighting.phrase.advertiser_id, wording_number(sighting.phrase)].append(sighting)
+    for group in by_wording.values():
+        group_keys = dict.fromkeys(
+            key for sighting in group[:SAMPLE] for key in lookup_keys(sighting)
+        )
+        similar = [sighting for key in group_keys for sighting in older_by_key[key][-COUNTED:]]
+        yield group, similar + history.beside_same_phrases(group[0])
 
 
 def group_by_amount(
     history: History, new: Sequence[Sighting], known: Iterable[Sighting], since: date
 ) -> dict[int, list[Sighting]]:
     """For "Tents $60", return the recent ads with "Tents $60", "Tents $80" and so on, by topic."""
-    offer, found = new[0].phrase, defaultdict(list)
-    for one in dict.fromkeys([*known, *history.related(new)]):
-        other = one.phrase
-        if other.advertiser_id != offer.advertiser_id or one.version.last_day < since:
+    offer, by_topic = new[0].phrase, defaultdict(list)
+    for sighting in dict.fromkeys([*known, *history.related(new)]):
+        other = sighting.phrase
+        if other.advertiser_id != offer.advertiser_id or sighting.version.last_day < since:
             continue
         is_same = other.topic == offer.topic and is_same_wording(offer, other)
-        if is_same or are_comparable(history, new[0], one):
-            found[other.topic].append(one)
-    return found
+        if is_same or are_comparable(history, new[0], sighting):
+            by_topic[other.topic].append(sighting)
+    return by_topic
 
 
 def gather_evidence(
     history: History, day: date, new: list[Sighting], old: list[Sighting]
 ) -> Evidence:
-    """Return the evidence for a change, given what else was shown in the same words."""
+    """Return both sides of a change, and whether a third amount disputes its direction."""
     kind, _size = change_of(new, old)
-    rests = {history.rest_of(one) for one in (*new, *old)}
+    ad_keys = {history.rest_of(sighting) for sighting in (*new, *old)}
     others = group_by_amount(history, new, (), day - _DAY)
     others.pop(new[0].phrase.topic, None)
     old = [*dict.fromkeys([*old, *others.pop(old[0].phrase.topic, ())])]
     is_disputed = any(
-        change_of(*((new, own) if first_seen(own) < day else (own, old)))[0] is not kind
-        for own in others.values()
-        if first_seen(own) <= day and not rests.isdisjoint(map(history.rest_of, own))
+        change_of(*((new, third) if first_seen(third) < day else (third, old)))[0] is not kind
+        for third in others.values()
+        if first_seen(third) <= day and not ad_keys.isdisjoint(map(history.rest_of, third))
     )
-    latest_first = sorted(old, key=lambda one: one.version.last_day, reverse=True)
+    latest_first = sorted(old, key=lambda sighting: sighting.version.last_day, reverse=True)
     return Evidence(day, new, latest_first, is_disputed)
 
 
 def sides_of(history: History, finding: Finding) -> tuple[list[Sighting], list[Sighting]]:
-    """Return the ads that show the new amount of a change, and the ads with the old amount."""
+    """Return the sightings of a change's new amount, and those of its old amount."""
     phrases, move = history.phrases, finding.move
-    new = _showing(history, phrases[move.phrase_id])
-    old = _showing(history, phrases[move.old_phrase_id]) if move.old_phrase_id else []
-    return [one for one in new if one.version.last_day >= finding.day], old
+    new = _sightings_of(history, phrases[move.phrase_id])
+    old = _sightings_of(history, phrases[move.old_phrase_id]) if move.old_phrase_id else []
+    return [sighting for sighting in new if sighting.version.last_day >= finding.day], old
 
 
-def _showing(history: History, offer: Phrase) -> list[Sighting]:
+def _sightings_of(history: History, offer: Phrase) -> list[Sighting]:
     shown = history.sample(variant_number(offer), offer.advertiser_id)
-    return [one for one in shown if is_same_wording(offer, one.phrase)]
+    return [sighting for sighting in shown if is_same_wording(offer, sighting.phrase)]
 
 
 def have_equal_ads(history: History, new: Iterable[Sighting], old: Iterable[Sighting]) -> bool:
-    """Return whether any new ad equals any old ad but for one amount."""
+    """Return whether any new ad equals any old ad except for one amount."""
     return any(are_equal_ads(history, *pair) for pair in product(new, old))
 
 

@@ -1,4 +1,9 @@
-"""Simplified forms of a phrase, in which OCR errors, amounts or deadlines do not count."""
+"""Build comparison keys for ad phrases, which ignore OCR errors, amounts or deadlines.
+
+The keys let `Phrasebook` recognise a known phrase when it is misread or slightly reworded. `terms`
+are a phrase's parsed offer, if any. Names such as "countdowns" refer to lists of expressions in
+`ppcfetch.text.languages`; `FURTHER` selects the list for unsupported languages.
+"""
 
 import re
 from functools import lru_cache
@@ -8,36 +13,40 @@ from ppcfetch.text.languages import language_of
 from ppcfetch.text.languages.loader import FURTHER, pattern, plain
 from ppcfetch.text.prices.terms import OfferKind, Terms
 
-_SIGNS = str.maketrans({"$": "s", "£": "e", "€": "e", "™": ""})
-_ALIKE = str.maketrans("a0i1c5f", "oollest")
-_MISREAD = {"l": "i", "I": "l", "1": "l", "0": "o", "o": "a", "c": "e", "f": "t"}
-"""What OCR reads, and the letter that may have stood there."""
-_NO_DIGITS = re.compile(r"\D")
-_GLUED = re.compile(r"(?<=[a-z]{2})(?=[A-Z])")
-_PLURAL = re.compile(r"(?<=tch|.sh)es$|s$")
-_MIN_NEAR = 6
-"""Letters from which on two keys may differ in one."""
-_SCRIPTS = ("\u3041-\u309f", "\u30a1-\u30fa\u30fc", "\u3400-\u9fff", "\uac00-\ud7af")
-_WORD = re.compile("|".join([*(f"[{one}]+" for one in _SCRIPTS), rf"[^\W_{''.join(_SCRIPTS)}]+"]))
-"""Where there are no spaces, a word ends with its script, or at a stop word."""
+_SYMBOLS = str.maketrans({"$": "s", "£": "e", "€": "e", "™": ""})
+_LOOKALIKES = str.maketrans("a0i1c5f", "oollest")
+_OCR_CORRECTIONS = {"l": "i", "I": "l", "1": "l", "0": "o", "o": "a", "c": "e", "f": "t"}
+"""Maps a character in OCR output to the letter that it may really be."""
+_NON_DIGIT_PATTERN = re.compile(r"\D")
+_LOST_SPACE_PATTERN = re.compile(r"(?<=[a-z]{2})(?=[A-Z])")
+_PLURAL_PATTERN = re.compile(r"(?<=tch|.sh)es$|s$")
+_MIN_FUZZY_LENGTH = 6
+"""Keys shorter than this must match exactly."""
+_CJK_RANGES = ("\u3041-\u309f", "\u30a1-\u30fa\u30fc", "\u3400-\u9fff", "\uac00-\ud7af")
+_WORD_PATTERN = re.compile(
+    "|".join([*(f"[{script}]+" for script in _CJK_RANGES), rf"[^\W_{''.join(_CJK_RANGES)}]+"])
+)
+"""Matches a word. In Chinese, Japanese and Korean, a change of script also ends a word."""
 
 
 @lru_cache(maxsize=50_000)
 def key_of(text: str) -> str:
-    """Return the letters and digits of a text. Those that OCR confuses are equal."""
-    return fold(text.translate(_SIGNS)).replace(" ", "").replace("rn", "m").translate(_ALIKE)
+    """Reduce a text to its letters and digits, merging those that OCR confuses (0/o, rn/m)."""
+    return fold(text.translate(_SYMBOLS)).replace(" ", "").replace("rn", "m").translate(_LOOKALIKES)
 
 
 @lru_cache(maxsize=50_000)
 def shape_of(text: str, terms: Terms | None) -> str:
     """Return the key that "Tents $80, 3 Days Left" shares with "Tents $60, 2 Days Left"."""
-    return key_of(_without(plain(without_amounts(text, terms)), language_of(text), "countdowns"))
+    return key_of(
+        _strip_vocabulary(plain(without_amounts(text, terms)), language_of(text), "countdowns")
+    )
 
 
 @lru_cache(maxsize=50_000)
 def outline_of(text: str, terms: Terms | None) -> str:
     """Return a phrase's key without amounts, deadlines, years, ratings and counts."""
-    return key_of(_without_running_numbers(without_amounts(text, terms), language_of(text)))
+    return key_of(_strip_volatile_numbers(without_amounts(text, terms), language_of(text)))
 
 
 @lru_cache(maxsize=50_000)
@@ -51,32 +60,36 @@ def sale_name(text: str, language: str) -> str:
 
 @lru_cache(maxsize=50_000)
 def telling_words(text: str, language: str = "") -> frozenset[str]:
-    """Return the keys of a text's words but for stop words. "Now only # a month" has none."""
+    """Return the keys of a text's words, except stop words. "Now only # a month" has none."""
     language = language or language_of(text) or FURTHER
-    words = pattern(language, "per").sub("#", plain(_GLUED.sub(" ", text)))
-    found = _WORD.findall(_without(words, language, "countdowns", "stop_words", "discount_words"))
-    return frozenset(key_of(_PLURAL.sub("", one) if one[1:].isalpha() else one) for one in found)
+    words = pattern(language, "per").sub("#", plain(_LOST_SPACE_PATTERN.sub(" ", text)))
+    tokens = _WORD_PATTERN.findall(
+        _strip_vocabulary(words, language, "countdowns", "stop_words", "discount_words")
+    )
+    return frozenset(
+        key_of(_PLURAL_PATTERN.sub("", word) if word[1:].isalpha() else word) for word in tokens
+    )
 
 
 @lru_cache(maxsize=50_000)
 def may_be_stop_words(text: str, language: str) -> bool:
-    """Return whether mending one letter leaves only stop words, as in "Startlng at #"."""
-    mended = (
-        text[:place] + _MISREAD[letter] + text[place + 1 :]
-        for place, letter in enumerate(text)
-        if letter in _MISREAD
+    """Return whether correcting one letter leaves only stop words, as in "Startlng at #"."""
+    corrections = (
+        text[:index] + _OCR_CORRECTIONS[letter] + text[index + 1 :]
+        for index, letter in enumerate(text)
+        if letter in _OCR_CORRECTIONS
     )
-    return any(not telling_words(one, language) for one in mended)
+    return any(not telling_words(corrected, language) for corrected in corrections)
 
 
 def is_message(text: str, language: str = "") -> bool:
-    """Return whether a phrase speaks to the reader or announces something, and is no mere name."""
+    """Return whether a phrase addresses the reader or announces something, unlike a name."""
     words, language = plain(text).strip(), language or language_of(text) or FURTHER
     return words.endswith(("?", "!")) or bool(pattern(language, "message").search(words))
 
 
 def has_stop_word(text: str, language: str) -> bool:
-    """Return whether a phrase has a word of a language, or of English, that names no thing."""
+    """Return whether a phrase contains a stop word of its language or of English."""
     return bool(pattern(language or FURTHER, "stop_words").search(plain(text)))
 
 
@@ -86,50 +99,49 @@ def words_of(text: str) -> list[str]:
 
 
 def is_near(one: str, other: str) -> bool:
-    """Return whether two keys are equal but for one letter that is added, lost or misread."""
+    """Return whether two keys differ by at most one added, lost or replaced letter."""
     shorter, longer = sorted((len(one), len(other)))
-    if longer - shorter > 1 or longer < _MIN_NEAR:
+    if longer - shorter > 1 or longer < _MIN_FUZZY_LENGTH:
         return one == other
-    same = _common(one, other)
-    return same + _common(one[same:][::-1], other[same:][::-1]) >= longer - 1
+    prefix = _shared_prefix_length(one, other)
+    return prefix + _shared_prefix_length(one[prefix:][::-1], other[prefix:][::-1]) >= longer - 1
 
 
 def digits_of(text: str, terms: Terms | None) -> str:
-    """Return the digits of a phrase, but for those of deadlines, years, ratings and counts."""
+    """Return the digits of a phrase, except those of deadlines, years, ratings and counts."""
     language = language_of(text)
-    for amount in _amounts_of(terms):
-        # Between letters, no amount is taken for a year or a count.
-        text = text.replace(amount, f" x{_NO_DIGITS.sub('', amount)}x ")
-    return _NO_DIGITS.sub("", _without_running_numbers(text, language))
+    for amount in _written_amounts(terms):
+        # Wrap the amount in letters, so that it is not stripped as a year or a count.
+        text = text.replace(amount, f" x{_NON_DIGIT_PATTERN.sub('', amount)}x ")
+    return _NON_DIGIT_PATTERN.sub("", _strip_volatile_numbers(text, language))
 
 
-def _common(one: str, other: str) -> int:
-    """Return with how many equal letters two keys begin."""
-    pairs = enumerate(zip(one, other, strict=False))
-    return next((place for place, (a, b) in pairs if a != b), min(len(one), len(other)))
+def _shared_prefix_length(first: str, second: str) -> int:
+    pairs = enumerate(zip(first, second, strict=False))
+    return next((index for index, (a, b) in pairs if a != b), min(len(first), len(second)))
 
 
 def without_amounts(text: str, terms: Terms | None) -> str:
     """Return a phrase with `#` for each amount, and for the numbers of a trial or a bundle."""
     if terms and terms.kind in {OfferKind.TRIAL, OfferKind.BUNDLE}:
         return re.sub(r"\d+", "#", text)
-    for amount in _amounts_of(terms):
+    for amount in _written_amounts(terms):
         text = text.replace(amount, "#")
     return text
 
 
-def _amounts_of(terms: Terms | None) -> list[str]:
+def _written_amounts(terms: Terms | None) -> list[str]:
     """Return the amounts as they are written, the longest first."""
-    amounts = [*(one.amount for one in terms.amounts), terms.former] if terms else []
-    return sorted((one.written for one in amounts if one), key=len, reverse=True)
+    amounts = [*(term.amount for term in terms.amounts), terms.former] if terms else []
+    return sorted((amount.written for amount in amounts if amount), key=len, reverse=True)
 
 
-def _without(words: str, language: str, *parts: str) -> str:
+def _strip_vocabulary(words: str, language: str, *parts: str) -> str:
     for part in parts:
         words = pattern(language, part).sub(" ", words)
     return words
 
 
-def _without_running_numbers(text: str, language: str) -> str:
+def _strip_volatile_numbers(text: str, language: str) -> str:
     """Return a text without deadlines, years, ratings and counts."""
-    return _without(plain(text), language, "countdowns", "running_numbers")
+    return _strip_vocabulary(plain(text), language, "countdowns", "running_numbers")

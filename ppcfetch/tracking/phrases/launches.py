@@ -1,7 +1,9 @@
-"""The evidence for "launched" and "ended".
+"""Decide whether an offer in an ad is newly launched, and when it has ended.
 
-An offer is its terms, in whichever words. "Only $6/month" is no launch while another ad says
-"Protect your photos for $6/month", and has not ended while that ad runs.
+An offer is identified by what it promises (its `topic`), not by its text. So "Only $6/month" is not
+a launch while another ad says "Protect your photos for $6/month", and has not ended while that ad
+runs. A known offer can still *spread* to many more ads. A `Sighting` is one phrase in one ad
+version.
 """
 
 import re
@@ -22,28 +24,31 @@ from ppcfetch.tracking.phrases.phrase import Phrase, has_long_description, terms
 from ppcfetch.tracking.phrases.runs import Run, join_runs
 from ppcfetch.tracking.phrases.splitting import Place
 
-_SPLIT_NUMBER = re.compile(r"(?<![\d.,])(\d+,) (\d\d)(?!\d)")
+_SPLIT_DECIMAL_PATTERN = re.compile(r"(?<![\d.,])(\d+,) (\d\d)(?!\d)")
 
 
 def find_launch(
     history: History, day: date, shown: list[Sighting], earlier: list[Sighting]
 ) -> Finding | None:
-    """Return the launch or the spread of an offer that replaces no other; None if it is no news."""
+    """Return the launch or spread of an offer that replaces no other, or None if it is neither.
+
+    `shown` are the offer's sightings that begin on `day`; `earlier` are those of related offers.
+    """
     offer = best_phrase(shown)
     if _has_stray_space(offer, day, earlier):
         return None
-    known = _known_keys(history, offer, day, earlier)
-    is_known = offer.topic in known or known.issuperset(benefit_numbers(offer))
-    if is_known or _stands_by_discount(history, offer, day):
+    recent_keys = _recent_offer_keys(history, offer, day, earlier)
+    is_known = offer.topic in recent_keys or recent_keys.issuperset(benefit_numbers(offer))
+    if is_known or _accompanies_new_discount(history, offer, day):
         is_spread = offer.is_offer and _has_doubled(history, offer, day)
         return finding_of(MoveKind.OFFER_SPREAD, day, shown) if is_spread else None
     if is_unnamed_perk(offer) or (offer.is_sale and _is_routine_sale(history, shown, day)):
         return finding_of(MoveKind.VARIANT, day, shown)
-    quoted = [one for one in shown if one.phrase.says_was] or [
-        one for one in shown if one.phrase is offer
+    quoted = [sighting for sighting in shown if sighting.phrase.says_was] or [
+        sighting for sighting in shown if sighting.phrase is offer
     ]
     claim = state_claim(history, Evidence(day, quoted))
-    if _new_roles(offer, known) == {AmountRole.UNKNOWN}:
+    if _new_roles(offer, recent_keys) == {AmountRole.UNKNOWN}:
         kind = MoveKind.RARE_PHRASE if are_job_ads(history, shown) else MoveKind.NEW_AMOUNT
         return finding_of(kind, day, [claim.new])
     launch = finding_of(claim.kind, day, [claim.new], size=claim.size)
@@ -53,21 +58,25 @@ def find_launch(
 
 def day_of_end(shown: Sequence[Sighting]) -> date:
     """Return the day from which an offer counts as ended, given its latest sightings."""
-    ads = (Run(one.first_day, one.last_day, one.longest_pause) for one, _ in shown)
-    return join_runs(ads)[-1].ends_on
+    runs = (Run(ad.first_day, ad.last_day, ad.longest_pause) for ad, _ in shown)
+    return join_runs(runs)[-1].ends_on
 
 
-def _known_keys(history: History, offer: Phrase, day: date, earlier: list[Sighting]) -> set[int]:
+def _recent_offer_keys(
+    history: History, offer: Phrase, day: date, earlier: list[Sighting]
+) -> set[int]:
     """Return the keys of the offers, amounts and perks in similar ads of the last 30 days."""
-    if offer.says_was:  # Another product with the new price takes nothing from a cut.
+    if offer.says_was:  # Another product at the new price must not hide this cut.
         words = telling_words(without_amounts(offer.quote, offer.terms))
-        earlier = [one for one in earlier if not words or words & telling_words(one.phrase.quote)]
-    # A reseller's offer is news again when a larger account takes it up.
-    size = history.active[offer.advertiser_id]
+        earlier = [
+            seen for seen in earlier if not words or words & telling_words(seen.phrase.quote)
+        ]
+    # A reseller's offer is news again when an advertiser with more ads adopts it.
+    ad_count = history.active[offer.advertiser_id]
     return {
         key
         for version, other in earlier
-        if history.active[other.advertiser_id] >= size and version.last_day >= day - ACTIVE
+        if history.active[other.advertiser_id] >= ad_count and version.last_day >= day - ACTIVE
         for key in (other.topic, *mentioned_numbers(other.text, terms_of(other)))
     }
 
@@ -77,24 +86,24 @@ def _has_stray_space(offer: Phrase, day: date, earlier: list[Sighting]) -> bool:
 
     Without that earlier offer, the space may be meant, as in "Pack of 2, 99 €".
     """
-    closed = _SPLIT_NUMBER.sub(r"\1\2", offer.text)
-    if closed == offer.text:
+    rejoined = _SPLIT_DECIMAL_PATTERN.sub(r"\1\2", offer.text)
+    if rejoined == offer.text:
         return False
-    amounts = {(one.value, one.currency) for one in find_amounts(closed)}
+    amounts = {(amount.value, amount.currency) for amount in find_amounts(rejoined)}
     return bool(amounts) and any(
-        amounts <= {(one.value, one.currency) for one in find_amounts(other.text)}
+        amounts <= {(amount.value, amount.currency) for amount in find_amounts(other.text)}
         for version, other in earlier
         if version.last_day >= day - ACTIVE
     )
 
 
-def _new_roles(offer: Phrase, known: set[int]) -> set[AmountRole]:
+def _new_roles(offer: Phrase, recent_keys: set[int]) -> set[AmountRole]:
     """Return the roles of those amounts of an offer that were not shown before."""
     amounts = zip(terms_of(offer).amounts, benefit_numbers(offer), strict=False)
-    return {term.role for term, key in amounts if key not in known}
+    return {term.role for term, key in amounts if key not in recent_keys}
 
 
-def _stands_by_discount(history: History, offer: Phrase, day: date) -> bool:
+def _accompanies_new_discount(history: History, offer: Phrase, day: date) -> bool:
     """Return whether an offer is a sale whose discount another ad launches on the same day."""
     shown = history.sample(benefit_numbers(offer)[0], offer.advertiser_id) if offer.is_sale else ()
     return any(
@@ -115,24 +124,26 @@ def _is_routine_sale(history: History, shown: list[Sighting], day: date) -> bool
     """Return whether a sale joins two other sales, or is only mentioned in a long text."""
     offer = best_phrase(shown)
     is_aside = len(sale_name(offer.text, offer.language).split()) >= MANY or all(
-        has_long_description(history.phrases_in(one.version)) for one in shown
+        has_long_description(history.phrases_in(sighting.version)) for sighting in shown
     )
-    others = {
+    other_sales = {
         other.topic
         for version, other in history.sample(ANY_SALE, offer.advertiser_id)
         if other.is_sale and version.first_day < day <= version.last_day + RECENT
     }
-    return len(others) > 1 or (offer.place is Place.DESCRIPTION and is_aside)
+    return len(other_sales) > 1 or (offer.place is Place.DESCRIPTION and is_aside)
 
 
 def _has_doubled(history: History, offer: Phrase, day: date) -> bool:
-    """Return whether an offer has gained three ads in a week, and twice its share of all ads."""
-    payer, then = offer.advertiser_id, day - RECENT
-    # Previews take turns, so one day may have had few by chance.
-    before = max(history.count_showing(offer, then - step * LAG) for step in range(6))
+    """Return whether, in a week, an offer gained three ads and doubled its fraction of all ads."""
+    advertiser, week_ago = offer.advertiser_id, day - RECENT
+    # An ad's previews rotate, so one day's count may be low by chance. Take the highest of six.
+    before = max(history.count_showing(offer, week_ago - step * LAG) for step in range(6))
     now = history.count_showing(offer, day)
     if not 0 < before < COUNTED or now < max(LEAST_SPREAD, before + MANY):
         return False
-    # The archive lists some running ads late, so the count of the last days is too low.
-    ads = max(history.count_ads(payer, one) for one in (day, min(day, history.today - LAG)))
-    return now * history.count_ads(payer, then) >= 2 * before * ads
+    # Google's archive lists some running ads late, so the count of the last days is too low.
+    total = max(
+        history.count_ads(advertiser, when) for when in (day, min(day, history.today - LAG))
+    )
+    return now * history.count_ads(advertiser, week_ago) >= 2 * before * total

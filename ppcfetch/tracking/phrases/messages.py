@@ -1,4 +1,8 @@
-"""Tell a new message from a product, a place, or a known message in other words."""
+"""Decide whether a new phrase in an ad is an ad message worth reporting.
+
+An *ad message* addresses the reader ("Sleep Better Outdoors"). Product names, places and rewordings
+of known messages do not count. A `Sighting` is one phrase in one version of an ad.
+"""
 
 from collections.abc import Collection, Sequence
 
@@ -9,23 +13,22 @@ from ppcfetch.tracking.phrases.moves import MANY
 from ppcfetch.tracking.phrases.phrase import JOINT, Phrase
 from ppcfetch.tracking.phrases.splitting import Place, is_cut
 
-_NAME = 20
-"""Characters."""
-_OPENING = 40
-"""Characters of a description after which no further sentence is quoted."""
+_MAX_NAME_CHARS = 20
+_OPENING_CHARS = 40
+"""Once this many characters of a description are quoted, no further sentence is added."""
 
 
 def quote_message(message: Phrase, ad: Sequence[Phrase]) -> str:
     """Return a message with its ad's whole headline.
 
     A message that is the whole headline may be a mere hook, such as "Tired of Waiting?", and so
-    gets the description's opening. That ends before the first offer, which has its own row.
+    gets the description's opening, up to the first offer, which is reported separately.
     """
-    parts = [one.text for one in ad if one.place is Place.HEADLINE]
+    parts = [phrase.text for phrase in ad if phrase.place is Place.HEADLINE]
     if parts != [message.text]:
         return JOINT.join(parts if message.text in parts else [*parts, message.text])
-    for sentence in (one for one in ad if one.place is Place.DESCRIPTION):
-        if sentence.terms or sum(map(len, parts[1:])) >= _OPENING:
+    for sentence in (phrase for phrase in ad if phrase.place is Place.DESCRIPTION):
+        if sentence.terms or sum(map(len, parts[1:])) >= _OPENING_CHARS:
             break
         if sentence.text not in parts:
             parts.append(sentence.text)
@@ -33,58 +36,58 @@ def quote_message(message: Phrase, ad: Sequence[Phrase]) -> str:
 
 
 def is_rewording(phrase: Phrase, known_words: Collection[str]) -> bool:
-    """Return whether most of the words that say what a phrase is about were shown before."""
+    """Return whether more than half of a phrase's content words were shown before."""
     return 2 * sum(word in known_words for word in phrase.words) > len(phrase.words)
 
 
 def is_worth_reading(
     history: History, shown: Sequence[Sighting], known_words: Collection[str] | None = None
 ) -> bool:
-    """Return whether a new phrase is a message that the advertiser has really launched.
+    """Return whether a new phrase is an ad message that the advertiser has really launched.
 
-    In a known language, a mere name is none, and one ad is enough only for a phrase that speaks
-    to the reader. Without `known_words`, one ad is never enough.
+    In a supported language, a mere name does not qualify, and a single ad suffices only if the
+    phrase addresses the reader. Without `known_words`, a single ad never suffices.
     """
     phrase, version = best_phrase(shown), shown[0].version
     language, words = phrase.language, phrase.words
-    # The mark alone makes no message of two words, such as "Great Choice!".
+    # Punctuation alone does not turn two words into a message: "Great Choice!".
     text = phrase.text.rstrip("!?") if phrase.text.count(" ") == 1 else phrase.text
-    speaks = is_message(text, language) or not (language or _may_be_a_name(text))
-    is_in_offer = any(phrase.text in one.own_words for one in history.offers_in(version))
-    if is_cut(phrase.text) or not words or (is_in_offer and not speaks):
+    addresses_reader = is_message(text, language) or not (language or _may_be_a_name(text))
+    is_in_offer = any(phrase.text in offer.own_words for offer in history.offers_in(version))
+    if is_cut(phrase.text) or not words or (is_in_offer and not addresses_reader):
         return False
     if are_job_ads(history, shown):
         return False
     if _is_widespread(shown):
-        return speaks or has_stop_word(phrase.text, language)
+        return addresses_reader or has_stop_word(phrase.text, language)
     if known_words is None or phrase.place is not Place.HEADLINE or version.is_edit:
         return False
     if history.offers_in(version):  # Such a headline is mostly a product.
-        speaks = is_message(text, language)
-    if not speaks or (phrase.text.isascii() and " " not in phrase.text):
+        addresses_reader = is_message(text, language)
+    if not addresses_reader or (phrase.text.isascii() and " " not in phrase.text):
         return False
-    # One picture may be misread in one word.
-    unknown = sum(word not in known_words for word in words)
-    return phrase.is_exact or unknown >= min(len(words), 2)
+    # OCR may misread one word of a single picture, so require a second new word.
+    new_word_count = sum(word not in known_words for word in words)
+    return phrase.is_exact or new_word_count >= min(len(words), 2)
 
 
 def are_job_ads(history: History, shown: Sequence[Sighting]) -> bool:
     """Return whether all these ads look for staff, and so sell nothing."""
     words = pattern(ENGLISH, "jobs")
     return all(
-        any(words.search(plain(one.text)) for one in ad if one.place is not Place.TITLE)
+        any(words.search(plain(phrase.text)) for phrase in ad if phrase.place is not Place.TITLE)
         for ad in (history.phrases_in(version) for version, _ in shown)
     )
 
 
 def _may_be_a_name(text: str) -> bool:
     """Return whether a phrase in no known language is as short as the name of a town or a shop."""
-    return len(text.split()) < MANY and len(text) <= _NAME
+    return len(text.split()) < MANY and len(text) <= _MAX_NAME_CHARS
 
 
 def _is_widespread(shown: Sequence[Sighting]) -> bool:
     """Return whether enough ads show a phrase to rule out a misreading and a chance preview."""
-    is_headline = any(one.phrase.place is Place.HEADLINE for one in shown)
-    ads = len({one.version.ad for one in shown})
+    is_headline = any(sighting.phrase.place is Place.HEADLINE for sighting in shown)
+    ad_count = len({sighting.version.ad for sighting in shown})
     is_sentence = sum(map(str.isalpha, shown[0].phrase.text.split())) >= MANY
-    return is_certain(shown) and (ads > 1 if is_headline else ads >= MANY and is_sentence)
+    return is_certain(shown) and (ad_count > 1 if is_headline else ad_count >= MANY and is_sentence)

@@ -1,7 +1,8 @@
-"""Tell a changed amount from a digit that OCR has misread.
+"""Distinguish a changed amount in an ad from a digit that OCR has misread.
 
-One picture that shows "Tents From $30" beside ads with "Tents From $80" makes only a
-`PERHAPS_CHANGED`. When a second picture shows $30, that amount is judged again.
+An amount read from a single picture is *doubted* until another confirms it. One picture with "Tents
+From $30" beside ads with "Tents From $80" yields only `PERHAPS_CHANGED`; a second picture with $30
+has the amount evaluated again. A `Sighting` is one phrase in one version of an ad.
 """
 
 from collections.abc import Sequence
@@ -17,19 +18,25 @@ from ppcfetch.tracking.phrases.phrase import terms_of
 def is_misread(
     history: History, read: Sequence[Sighting], other: Sequence[Sighting], tolerance: float = 0
 ) -> bool:
-    """Return whether the amount in some ads may be a wrong reading of the amount in others."""
+    """Return whether the amount in `read` may be an OCR error for the amount in `other`."""
     if read[0].version.picture is None:
         return False
-    is_beside = any(history.is_running(one.version) for one in other)
-    is_edit = all(one.version.is_edit for one in read)
-    ours, theirs = ({one.version.picture for one in own} for own in (read, other))
+    other_runs = any(history.is_running(sighting.version) for sighting in other)
+    is_edit = all(sighting.version.is_edit for sighting in read)
+    pictures, other_pictures = (
+        {sighting.version.picture for sighting in side} for side in (read, other)
+    )
     # Two of many pictures can have the same mistake: beside the old price, or in its place.
-    is_rare = (is_beside or is_edit) and None not in ours and len(ours) < MANY < len(theirs)
+    is_rare = (
+        (other_runs or is_edit)
+        and None not in pictures
+        and len(pictures) < MANY < len(other_pictures)
+    )
     return (is_rare or not history.is_confirmed(read)) and may_be_misread(
         terms_of(read[0].phrase),
         terms_of(other[0].phrase),
         tolerance=tolerance,
-        any_digit=is_beside and is_edit and first_seen(other) < first_seen(read),
+        any_digit=other_runs and is_edit and first_seen(other) < first_seen(read),
     )
 
 
@@ -43,21 +50,32 @@ def without_misread_repeats(
     """
 
     def is_repeat(change: Finding) -> bool:
-        move, payer = change.move, change.advertiser_id
-        read = history.sample(move.old_topic or 0, payer)
-        if not read or is_certain(read):
+        move, advertiser = change.move, change.advertiser_id
+        old_ads = history.sample(move.old_topic or 0, advertiser)
+        if not old_ads or is_certain(old_ads):
             return False
-        others = (*changes, *found.changes_to(move.topic, payer, change.day - LAG))
-        topics = {one.move.old_topic for one in others if not (one.is_doubted or one.move.is_minor)}
-        shown = (one for topic in topics if topic for one in history.sample(topic, payer))
-        same_ad = (one for one in shown if one.version.ad == read[0].version.ad)
-        return any(is_misread(history, read, [one]) for one in same_ad)
+        others = (*changes, *found.changes_to(move.topic, advertiser, change.day - LAG))
+        topics = {
+            dated.move.old_topic
+            for dated in others
+            if not (dated.is_doubted or dated.move.is_minor)
+        }
+        shown = (seen for topic in topics if topic for seen in history.sample(topic, advertiser))
+        same_ad = (seen for seen in shown if seen.version.ad == old_ads[0].version.ad)
+        return any(is_misread(history, old_ads, [sighting]) for sighting in same_ad)
 
-    return [one for one in changes if not is_repeat(one)]
+    return [change for change in changes if not is_repeat(change)]
 
 
 def credibility(history: History, read: Sequence[Sighting]) -> tuple[bool, int, bool, int]:
     """Return a sort key: the higher it is, the likelier OCR has read an amount correctly."""
     offer = read[0].phrase
-    is_usual = all(f"{one.amount.value:f}"[-1] in "059" for one in terms_of(offer).amounts)
-    return history.is_confirmed(read), len(history.sample(offer.topic)), is_usual, -offer.topic
+    has_usual_ending = all(
+        f"{term.amount.value:f}"[-1] in "059" for term in terms_of(offer).amounts
+    )
+    return (
+        history.is_confirmed(read),
+        len(history.sample(offer.topic)),
+        has_usual_ending,
+        -offer.topic,
+    )

@@ -1,6 +1,7 @@
-"""The keys by which the ads are found that an offer has to be compared with.
+"""Hash keys for finding the ads that an offer should be compared with.
 
-The keys are negative numbers, so that they can be stored beside the topics of an ad.
+`History` indexes ads by these keys and by *topic* (the positive ID shared by equivalent phrases).
+The keys are negative, so that both fit in one index and one database column.
 """
 
 from collections.abc import Sequence
@@ -15,75 +16,77 @@ from ppcfetch.tracking.phrases.phrase import Phrase, terms_of
 
 
 def numbers_of(offer: Phrase, ad: Sequence[Phrase]) -> tuple[int, int, int]:
-    """Return the keys of an offer's words, of those with its amount, and of the rest of its ad."""
+    """Return an offer's keys for: its wording, its wording and amount, the rest of its ad."""
     return wording_number(offer), variant_number(offer), rest_number(offer, ad)
 
 
 def wording_number(offer: Phrase) -> int:
     """Return the key that "Tents From $80" shares with "Tents From $60"."""
-    return _number("wording", key_of(offer.own_words))
+    return _hash_key("wording", key_of(offer.own_words))
 
 
 def variant_number(offer: Phrase) -> int:
     """Return a key that "Tents $60" shares neither with "Tents $80" nor with "Boots $60"."""
-    return _number("variant", key_of(offer.own_words), offer.topic)
+    return _hash_key("variant", key_of(offer.own_words), offer.topic)
 
 
 def rest_number(offer: Phrase, ad: Sequence[Phrase]) -> int:
-    """Return the key that is equal for ads whose other phrases are equal but for their amounts."""
-    rest = (one for one in ad if one.text != offer.text)
-    return _number("rest", *sorted(one.own_shape if one.terms else str(one.topic) for one in rest))
+    """Return the key that is equal for ads whose other phrases differ only in their amounts."""
+    others = (part for part in ad if part.text != offer.text)
+    return _hash_key(
+        "rest", *sorted(part.own_shape if part.terms else str(part.topic) for part in others)
+    )
 
 
 def benefit_numbers(offer: Phrase) -> list[int]:
     """Return a key for each amount of an offer, or else one for its perk, trial, bundle or sale."""
-    return _benefits(offer.text, terms_of(offer))
+    return _keys_of_terms(offer.text, terms_of(offer))
 
 
 def former_price_number(offer: Phrase) -> int:
     """Return the key of the ads that have shown the $80 of "Was $80, Now $60"; 0 without one."""
     former = terms_of(offer).former
-    return _amount_number(AmountRole.PRICE, former) if former else 0
+    return _amount_key(AmountRole.PRICE, former) if former else 0
 
 
 @lru_cache(maxsize=50_000)
 def mentioned_numbers(text: str, terms: Terms) -> frozenset[int]:
     """Return the keys of all benefits in a phrase: "Spring Sale: 20% Off" also shows the sale."""
-    found = _benefits(text, terms)
-    if terms.amounts and (beside := read_terms(words := without_amounts(text, terms))):
-        found += _benefits(words, beside) if beside.amounts else mentioned_numbers(words, beside)
+    keys = _keys_of_terms(text, terms)
+    if terms.amounts and (extra := read_terms(words := without_amounts(text, terms))):
+        keys += _keys_of_terms(words, extra) if extra.amounts else mentioned_numbers(words, extra)
     if not terms.detail:  # An amount of unknown role may be a discount, unless it is a deposit.
         unknown = terms.of_role(AmountRole.UNKNOWN)
-        found += [_amount_number(AmountRole.DISCOUNT, one) for one in unknown]
+        keys += [_amount_key(AmountRole.DISCOUNT, amount) for amount in unknown]
     if terms.kind is OfferKind.PERK:  # "Free Delivery and Returns" shows both.
         for part in ("perks", "amenities"):
-            named = named_matches(terms.language, part, plain(text))
-            found += [_number(terms.kind, name) for name, _words in named if name != "other"]
+            matches = named_matches(terms.language, part, plain(text))
+            keys += [_hash_key(terms.kind, name) for name, _words in matches if name != "other"]
     if terms.kind is OfferKind.TRIAL:
-        found += _benefits(text, Terms(OfferKind.TRIAL))
+        keys += _keys_of_terms(text, Terms(OfferKind.TRIAL))
     if terms.kind is OfferKind.SALE or terms.of_role(AmountRole.DISCOUNT):
-        found.append(ANY_SALE)
-    return frozenset(found)
+        keys.append(ANY_SALE)
+    return frozenset(keys)
 
 
-def _benefits(text: str, terms: Terms) -> list[int]:
+def _keys_of_terms(text: str, terms: Terms) -> list[int]:
     if terms.kind is OfferKind.SALE:
-        return [_number(terms.kind, sale_name(text, terms.language))]
+        return [_hash_key(terms.kind, sale_name(text, terms.language))]
     if terms.detail == "half":
-        return [_amount_number(AmountRole.DISCOUNT, one) for one in find_amounts("50%")]
-    amounts = [_amount_number(one.role, one.amount) for one in terms.amounts]
-    return amounts or [_number(terms.kind, terms.detail)]
+        return [_amount_key(AmountRole.DISCOUNT, amount) for amount in find_amounts("50%")]
+    amounts = [_amount_key(term.role, term.amount) for term in terms.amounts]
+    return amounts or [_hash_key(terms.kind, terms.detail)]
 
 
-def _amount_number(role: AmountRole, amount: Amount) -> int:
-    """Other words for the same price may leave out its currency, or not show its role."""
+def _amount_key(role: AmountRole, amount: Amount) -> int:
+    """Ignore the currency and treat an unknown role as a price: rewordings may omit both."""
     role = AmountRole.PRICE if role is AmountRole.UNKNOWN else role
-    return _number(role, amount.value.normalize(), amount.unit == PERCENT)
+    return _hash_key(role, amount.value.normalize(), amount.unit == PERCENT)
 
 
-def _number(*parts: object) -> int:
+def _hash_key(*parts: object) -> int:
     return -1 - crc32(" ".join(map(str, parts)).encode()) // 2
 
 
-ANY_SALE = _number(OfferKind.SALE, "")
+ANY_SALE = _hash_key(OfferKind.SALE, "")
 """The key of a sale without a name, which every sale and every discount mentions."""

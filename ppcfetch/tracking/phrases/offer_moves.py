@@ -1,4 +1,9 @@
-"""Find the moves of offers: changes, launches and returns, each told once."""
+"""Detect *moves* of offers: changed amounts, launches, and returns to an earlier amount.
+
+`Judge` calls this for the ads that begin on each day; each move is reported only once. A `Sighting`
+is one phrase in one version of an ad. Offers with equal amounts share a `topic`, while a *wording*
+is an offer's text without its amount. `levels` decides what two ads prove.
+"""
 
 from collections import defaultdict
 from collections.abc import Collection, Iterable
@@ -41,60 +46,62 @@ from ppcfetch.tracking.phrases.phrase import Phrase, terms_of
 from ppcfetch.tracking.phrases.shares import find_outgrown
 
 _DAY = timedelta(days=1)
-_RANGE = 5
-"""More prices than this, side by side in the same words, are a range of products."""
+_MAX_PARALLEL_PRICES = 5
+"""More simultaneous prices than this in one wording indicate a product range."""
 
 
 class OfferJudge:
     """Compares the offers of new ads with those of the same advertiser's older ads."""
 
     def __init__(self, history: History, found: Findings, names: object = None) -> None:  # noqa: ARG002 - released
-        self._history, self._found = history, found
+        self._history, self._moves = history, found
 
     def judge(
         self, day: date, shown: list[Sighting], earlier: list[Sighting], replaced: set[Version]
     ) -> list[Finding]:
-        """Return the moves that one offer makes by appearing in some versions of ads.
+        """Return the moves caused by one offer's sightings `shown`, which begin on `day`.
 
         `earlier` are the related sightings so far, and `replaced` the same ads' former versions.
         """
-        history, found, told = self._history, [], set[Version]()
+        history, changes, covered = self._history, [], set[Version]()
         # Ads that begin together in nearly the same words must not make each other look old.
-        together = {one.version for one in shown}
-        for own, known in split_by_wording(history, shown, earlier, replaced):
-            ads = {one.version for one in own}
-            if not ads <= told and (change := self._change(day, own[:SAMPLE], known, together)):
-                found.append(change)
-                told |= ads
+        together = {sighting.version for sighting in shown}
+        for group, similar in split_by_wording(history, shown, earlier, replaced):
+            ads = {sighting.version for sighting in group}
+            if not ads <= covered and (
+                change := self._find_change(day, group[:SAMPLE], similar, together)
+            ):
+                changes.append(change)
+                covered |= ads
                 together -= ads
-        if not found and (spread := find_outgrown(history, self._found, day, shown)):
+        if not changes and (spread := find_outgrown(history, self._moves, day, shown)):
             return [spread]
-        unended = [one for one in earlier if not self._found.has_ended(one, day)]
-        if found or not (launch := find_launch(history, day, shown, unended)):
-            return found
+        unended = [seen for seen in earlier if not self._moves.has_ended(seen, day)]
+        if changes or not (launch := find_launch(history, day, shown, unended)):
+            return changes
         # An offer takes some weeks to reach all ads.
-        recent = self._found.changes_to(launch.move.topic, launch.advertiser_id, day - ACTIVE)
-        if launch.move.kind is not MoveKind.OFFER_SPREAD:  # A corrected reading has its move.
+        recent = self._moves.changes_to(launch.move.topic, launch.advertiser_id, day - ACTIVE)
+        if launch.move.kind is not MoveKind.OFFER_SPREAD:  # A corrected OCR error has a move.
             recent = [
-                one
-                for one in recent
-                if one.move.wording == launch.move.wording and one.day >= day - RECENT
+                dated
+                for dated in recent
+                if dated.move.wording == launch.move.wording and dated.day >= day - RECENT
             ]
         return [] if recent else [launch]
 
     def settle(self, finding: Finding, *, has_paused: bool = False) -> None:
-        """Judge a change again: "now also advertises" becomes a cut once the old ads stop."""
+        """Re-evaluate a change: "now also advertises" becomes a cut once the old ads stop."""
         if not (finding.is_doubted or finding.move.kind in UNDIRECTED):
             return
         new, old = sides_of(self._history, finding)
-        if finding.move.kind in UNDIRECTED and new and old and self._found.is_latest(finding):
+        if finding.move.kind in UNDIRECTED and new and old and self._moves.is_latest(finding):
             evidence = gather_evidence(self._history, finding.day, new, old)._replace(
                 has_paused=has_paused
             )
             claim = state_claim(self._history, evidence)
             is_resumed = claim.kind is MoveKind.ALSO_ADVERTISED and last_seen(old) > last_seen(new)
             if claim.old and not is_resumed:
-                finding.restate(self._finding(evidence, claim))
+                finding.restate(self._build_move(evidence, claim))
         finding.is_doubted = finding.is_doubted and not all(
             map(self._history.is_confirmed, (new, old or new))
         )
@@ -104,23 +111,23 @@ class OfferJudge:
 
         With `topics`, only the changes from or to one of those are looked at.
         """
-        history, found = self._history, []
-        for change in self._found.last_changes(topics):
+        history, returns = self._history, []
+        for change in self._moves.last_changes(topics):
             move, (shown, old) = change.move, sides_of(self._history, change)
             if not shown or not (move.level == 1 or move.follows_pause):
                 continue
-            # While a change is not settled, the two amounts may only seem to take turns.
-            is_settled = move.level == 1 or (
+            # Until a change is confirmed, the two amounts may only seem to alternate.
+            is_confirmed = move.level == 1 or (
                 move.kind in REPLACING and last_seen(shown) >= change.day + LAG
             )
-            since = last_seen(shown) + (_DAY if is_settled else LAG)
-            told = self._found.changes_to(
+            since = last_seen(shown) + (_DAY if is_confirmed else LAG)
+            reported = self._moves.changes_to(
                 move.old_topic or 0, change.advertiser_id, change.day + _DAY
             )
-            quoted = {one.move.phrase_id for one in told if one.move.old_topic}
-            untold = (one for one in old if one.phrase.id not in quoted)
-            begun = (one for one in untold if one.version.first_day <= since + RECENT)
-            if resumed := [one for one in begun if _last_listed(one.version) >= since]:
+            quoted = {dated.move.phrase_id for dated in reported if dated.move.old_topic}
+            unreported = (sighting for sighting in old if sighting.phrase.id not in quoted)
+            begun = (seen for seen in unreported if seen.version.first_day <= since + RECENT)
+            if resumed := [seen for seen in begun if _last_listed(seen.version) >= since]:
                 self.settle(change, has_paused=True)
                 day = max(change.day, min(history.today, last_seen(shown) + _DAY))
                 evidence = Evidence(day, resumed, shown, has_paused=True)
@@ -128,10 +135,10 @@ class OfferJudge:
                 if names_old_price(shown[0].phrase, resumed[0].phrase):
                     claim = Statement(MoveKind.PRICE_RISE, resumed[0], shown[-1], move.size)
                 if claim.old:
-                    found.append(back := self._finding(evidence, claim))
-                    back.move = replace(back.move, is_inferred=change.event_id is None)
-        self.gather(found)
-        return list(map(self._found.note, found))
+                    returns.append(reversal := self._build_move(evidence, claim))
+                    reversal.move = replace(reversal.move, is_inferred=change.event_id is None)
+        self.gather(returns)
+        return list(map(self._moves.note, returns))
 
     def change_between(
         self, new: Sighting, old: Sighting, day: date | None = None
@@ -139,89 +146,92 @@ class OfferJudge:
         """Return the change from an ad that has paused to an ad that has resumed, if any."""
         evidence = Evidence(day or new.version.first_day, [new], [old], has_paused=True)
         claim = state_claim(self._history, evidence)
-        return self._finding(evidence, claim) if claim.old else None
+        return self._build_move(evidence, claim) if claim.old else None
 
     def runs_for_others(self, phrase: Phrase) -> bool:
-        """Return whether a part of an offer goes on, such as the 20% of "20% Off, From $50"."""
-        history, payer = self._history, phrase.advertiser_id
-        own = history.sample(phrase.topic)
+        """Return whether part of an offer outlasts it, like the 20% of "20% Off, From $50"."""
+        history, advertiser_id = self._history, phrase.advertiser_id
+        sample = history.sample(phrase.topic)
         keys = set(benefit_numbers(phrase))
         if terms_of(phrase).of_role(AmountRole.THRESHOLD):  # The perk may go on without it.
             keys |= mentioned_numbers(phrase.text, terms_of(phrase)) - {ANY_SALE}
-        shown = (history.sample(key, payer) for key in keys)
-        return any(own and others and last_seen(others) > last_seen(own) for others in shown)
+        shown = (history.sample(key, advertiser_id) for key in keys)
+        return any(sample and others and last_seen(others) > last_seen(sample) for others in shown)
 
     def file(self, phrases: Iterable[Phrase]) -> None:
-        """Do nothing: the history knows all offers."""
+        """Do nothing. Kept for compatibility: the history now indexes all offers."""
 
     def doubt(self, found: list[Finding]) -> None:
         """Among a day's many small changes, doubt a big one that one wrong digit would explain."""
-        changes = [(one, *sides_of(self._history, one)) for one in found if one.move.old_topic]
-        changes = [(one, new, old) for one, new, old in changes if new and old]
+        changes = [
+            (dated, *sides_of(self._history, dated)) for dated in found if dated.move.old_topic
+        ]
+        changes = [(dated, new, old) for dated, new, old in changes if new and old]
         small = [new for _, new, old in changes if 0 < change_of(new, old)[1] <= SMALL]
-        feed = {word for new in small for word in new[0].phrase.subject}
-        for finding, new, old in changes if len(small) >= MANY else ():
-            if new[0].phrase.subject & feed and self._may_be_equal(new, old, 2 * SMALL):
-                finding.move = replace(finding.move, kind=MoveKind.PERHAPS_CHANGED)
+        feed_words = {word for new in small for word in new[0].phrase.subject}
+        for dated, new, old in changes if len(small) >= MANY else ():
+            if new[0].phrase.subject & feed_words and self._may_be_equal(new, old, 2 * SMALL):
+                dated.move = replace(dated.move, kind=MoveKind.PERHAPS_CHANGED)
 
     def gather(self, found: list[Finding]) -> None:
-        """Make families of those moves of one day that share a row.
+        """Give a shared `family` ID to the moves of one day that belong in one news row.
 
-        They are the same change in several wordings, also of the week before, or the offers of one
-        new ad, or new sales, or new amounts of unknown role.
+        A family is the same change in several wordings (including the previous week's), the offers
+        of one new ad, all new sales, or all new amounts of unknown role.
         """
         groups: defaultdict[object, list[Finding]] = defaultdict(list)
         phrases = self._history.phrases
         with_other_offer = {
-            one.creative_ids[0]
-            for one in found
-            if one.move.kind is MoveKind.NEW_OFFER and not phrases[one.move.phrase_id].is_sale
+            dated.creative_ids[0]
+            for dated in found
+            if dated.move.kind is MoveKind.NEW_OFFER and not phrases[dated.move.phrase_id].is_sale
         }
-        for one in (one for one in found if one.move.level):
-            move, quoted = one.move, one.creative_ids[0]
+        for dated in (dated for dated in found if dated.move.level):
+            move, quoted = dated.move, dated.creative_ids[0]
             is_lone_sale = phrases[move.phrase_id].is_sale and quoted not in with_other_offer
             ad = None if is_lone_sale or move.kind is MoveKind.NEW_AMOUNT else quoted
-            act = (move.topic, move.old_topic) if move.old_topic else (move.kind, ad)
-            groups[one.advertiser_id, act].append(one)
+            group_key = (move.topic, move.old_topic) if move.old_topic else (move.kind, ad)
+            groups[dated.advertiser_id, group_key].append(dated)
         for first, *others in groups.values():
-            family = (self._found.same_change(first, RECENT) or first).move
-            for one in (first, *others) if others or first.move.old_topic else ():
-                one.move = replace(one.move, family=family.family or family.phrase_id)
+            family = (self._moves.same_change(first, RECENT) or first).move
+            for dated in (first, *others) if others or first.move.old_topic else ():
+                dated.move = replace(dated.move, family=family.family or family.phrase_id)
 
-    def _change(
-        self, day: date, new: list[Sighting], known: list[Sighting], together: set[Version]
+    def _find_change(
+        self, day: date, new: list[Sighting], similar: list[Sighting], together: set[Version]
     ) -> Finding | None:
         """Return the change that an offer makes in one wording, if there is an older amount."""
         history, offer = self._history, new[0].phrase
-        amounts = group_by_amount(self._history, new, known, day - ACTIVE)
+        amounts = group_by_amount(self._history, new, similar, day - ACTIVE)
         before = [
-            one
-            for one in amounts.pop(offer.topic, [])
-            if one not in new and one.version not in together
+            sighting
+            for sighting in amounts.pop(offer.topic, [])
+            if sighting not in new and sighting.version not in together
         ]
-        last = self._found.last_in_words(offer)
-        if last and last.move.kind is MoveKind.PERHAPS_CHANGED and before:
-            new, before, day = new + before, [], max(last.day, day - RECENT)
+        last_move = self._moves.last_in_words(offer)
+        # Re-evaluate a possibly misread amount once a second picture shows it.
+        if last_move and last_move.move.kind is MoveKind.PERHAPS_CHANGED and before:
+            new, before, day = new + before, [], max(last_move.day, day - RECENT)
             if not is_certain(new):
                 return None
-        if before and (change := self._further_change(day, new, before, amounts.values())):
+        if before and (change := self._change_to_known_amount(day, new, before, amounts.values())):
             return change
-        if any(_was_shown_before(one.version, day) for one in before):
+        if any(_was_shown_before(sighting.version, day) for sighting in before):
             return None
         for other in amounts.values():
             is_first = first_seen(other) < day
             is_likelier = is_first or credibility(history, other) > credibility(history, new)
             if is_likelier and is_misread(history, new + before, other):
                 claim = Statement(MoveKind.PERHAPS_CHANGED, new[0], other[-1])
-                return None if last else self._finding(Evidence(day, new, other), claim)
-        misread = [own for own in amounts.values() if is_misread(history, own, new + before)]
-        older = [own for own in amounts.values() if first_seen(own) < day and own not in misread]
+                return None if last_move else self._build_move(Evidence(day, new, other), claim)
+        misread = [ads for ads in amounts.values() if is_misread(history, ads, new + before)]
+        older = [ads for ads in amounts.values() if first_seen(ads) < day and ads not in misread]
         change = self._best_change(day, new, older)
         if misread and not before:
-            return self._correct(Evidence(day, new, misread[0]), change)
+            return self._correct_misreading(Evidence(day, new, misread[0]), change)
         return change if change and self._is_news(change, before, older) else None
 
-    def _further_change(
+    def _change_to_known_amount(
         self,
         day: date,
         new: list[Sighting],
@@ -232,19 +242,21 @@ class OfferJudge:
 
         "Oslo - Grab yours for £49" may be a cut, although "Rome - Grab yours for £49" is old.
         """
-        history, older = self._history, [own for own in others if first_seen(own) < day]
-        known = {key for one in before for key in (history.rest_of(one), one.version.ad)}
-        fresh = (one for one in new if known.isdisjoint((history.rest_of(one), one.version.ad)))
-        changed = [one for one in fresh if have_equal_ads(history, [one], chain(*older))]
+        history, older = self._history, [ads for ads in others if first_seen(ads) < day]
+        old_keys = {key for seen in before for key in (history.rest_of(seen), seen.version.ad)}
+        fresh = (
+            seen for seen in new if old_keys.isdisjoint((history.rest_of(seen), seen.version.ad))
+        )
+        changed = [seen for seen in fresh if have_equal_ads(history, [seen], chain(*older))]
         change = self._best_change(day, changed, older) if changed else None
-        is_news = change and not change.is_doubted and not self._found.same_change(change, ACTIVE)
+        is_news = change and not change.is_doubted and not self._moves.same_change(change, ACTIVE)
         return change if is_news else None
 
     def _best_change(
         self, day: date, new: list[Sighting], older: list[list[Sighting]]
     ) -> Finding | None:
         """Return the change from that older amount which the new one most likely follows."""
-        history, ads = self._history, {one.version.ad for one in new}
+        history, ads = self._history, {sighting.version.ad for sighting in new}
 
         def likelihood(old: list[Sighting]) -> tuple[object, ...]:
             last = min(last_seen(old), day - _DAY)
@@ -254,24 +266,24 @@ class OfferJudge:
                 for other in older
             )
             is_equal = have_equal_ads(history, new[:1], old)
-            is_in_place = any(one.version.ad in ads for one in old)
+            is_in_place = any(sighting.version.ad in ads for sighting in old)
             is_recent = last >= day - RECENT
-            began = max(one.version.first_day for one in old)
+            began = max(sighting.version.first_day for sighting in old)
             return is_credible, is_recent and is_equal, last, is_in_place, began
 
         if not older:
             return None
         evidence = gather_evidence(self._history, day, new, max(older, key=likelihood))
         claim = state_claim(history, evidence)
-        is_range = sum(last_seen(own) >= day for own in older) > _RANGE
+        is_range = sum(last_seen(group) >= day for group in older) > _MAX_PARALLEL_PRICES
         if is_range and claim.kind is MoveKind.ALSO_ADVERTISED:
             claim = claim._replace(kind=MoveKind.VARIANT)
-        return self._finding(evidence, claim) if claim.old else None
+        return self._build_move(evidence, claim) if claim.old else None
 
     def _is_news(
         self, change: Finding, before: list[Sighting], older: list[list[Sighting]]
     ) -> bool:
-        """Return whether a change is more than two amounts that take turns, or a repetition."""
+        """Return whether a change is more than two alternating amounts, or a repetition."""
         move, (new, old) = change.move, sides_of(self._history, change)
         old = old or new
         ran_beside = before and last_seen(before) > first_seen(old)
@@ -280,68 +292,75 @@ class OfferJudge:
         ):
             return False
         # After a change, a new combination of phrases may equal one from before the change.
-        if self._found.same_change(change, ACTIVE) and last_seen(old) < change.day - _DAY:
+        if self._moves.same_change(change, ACTIVE) and last_seen(old) < change.day - _DAY:
             return False
-        is_range = sum(last_seen(own) >= change.day for own in older) >= MANY
+        is_range = sum(last_seen(group) >= change.day for group in older) >= MANY
         return not is_range or have_equal_ads(self._history, new, old)
 
-    def _correct(self, evidence: Evidence, change: Finding | None) -> Finding | None:
-        """Return the move to $80, after an earlier picture of that price was misread as $30."""
-        wrong = evidence.old[0].phrase
-        told = self._found.last_in_words(wrong)
-        if told and not told.move.is_minor and told.day >= evidence.day - RECENT:
+    def _correct_misreading(self, evidence: Evidence, change: Finding | None) -> Finding | None:
+        """Handle a correct $80 after an earlier picture of that price was misread as $30.
+
+        Fix a recent move to $30 in place and return None, or else return the move to add, if any.
+        """
+        misread = evidence.old[0].phrase
+        reported = self._moves.last_in_words(misread)
+        if reported and not reported.move.is_minor and reported.day >= evidence.day - RECENT:
             alone = evidence._replace(old=())
-            told.restate(change or self._finding(alone, state_claim(self._history, alone)))
-            self._found.file(told)
+            reported.restate(change or self._build_move(alone, state_claim(self._history, alone)))
+            self._moves.file(reported)
             return None
-        if first_seen(evidence.old) >= evidence.day or (change and told):
+        if first_seen(evidence.old) >= evidence.day or (change and reported):
             return change
-        if self._found.is_suspect(evidence.new[0].phrase.topic):
+        if self._moves.is_suspect(evidence.new[0].phrase.topic):
             return None
         claim = Statement(MoveKind.PERHAPS_CHANGED, evidence.new[0], evidence.old[-1])
-        return self._finding(evidence, claim)
+        return self._build_move(evidence, claim)
 
     def _may_be_equal(self, new: list[Sighting], old: list[Sighting], tolerance: float) -> bool:
         return any(is_misread(self._history, *pair, tolerance) for pair in ((new, old), (old, new)))
 
-    def _wording(self, evidence: Evidence, claim: Statement, old: Sighting) -> int:
+    def _wording_key(self, evidence: Evidence, claim: Statement, old: Sighting) -> int:
         """Return the wording of a change, which links it to the earlier moves of the same ads.
 
         A rise of "Oslo - Flights From £60" does not undo a cut to "Rome - Flights From £60".
         """
         # A price that says "was" continues the words that it has replaced.
         wording = wording_number((old if claim.new.phrase.says_was else claim.new).phrase)
-        told = self._found.changes_to(old.phrase.topic, old.phrase.advertiser_id, date.min)
-        for move in (one.move for one in reversed(told)):
+        reported = self._moves.changes_to(old.phrase.topic, old.phrase.advertiser_id, date.min)
+        for move in (dated.move for dated in reversed(reported)):
             if move.old_topic and move.phrase_id == old.phrase.id:
                 return move.wording
-        days = {one.day for one in told if one.move.wording == wording and one.move.old_topic}
+        days = {
+            dated.day
+            for dated in reported
+            if dated.move.wording == wording and dated.move.old_topic
+        }
         began = {
-            one.version.first_day
-            for one in evidence.old
-            if one.version.ad == old.version.ad or one.phrase.id == old.phrase.id
+            sighting.version.first_day
+            for sighting in evidence.old
+            if sighting.version.ad == old.version.ad or sighting.phrase.id == old.phrase.id
         }
         is_other_ad = days and days.isdisjoint(began) and claim.kind not in UNDIRECTED
         return old.phrase.id if is_other_ad else wording
 
-    def _finding(self, evidence: Evidence, claim: Statement) -> Finding:
-        finding = finding_of(claim.kind, evidence.day, [claim.new], size=claim.size)
+    def _build_move(self, evidence: Evidence, claim: Statement) -> Finding:
+        dated = finding_of(claim.kind, evidence.day, [claim.new], size=claim.size)
         if claim.old is None:
-            return finding
-        finding, last = finding.replacing(claim.old), last_seen(evidence.old)
-        finding.is_doubted = not all(map(self._history.is_confirmed, (evidence.new, evidence.old)))
-        finding.move = replace(
-            finding.move,
-            wording=self._wording(evidence, claim, claim.old),
+            return dated
+        dated, last = dated.replacing(claim.old), last_seen(evidence.old)
+        dated.is_doubted = not all(map(self._history.is_confirmed, (evidence.new, evidence.old)))
+        dated.move = replace(
+            dated.move,
+            wording=self._wording_key(evidence, claim, claim.old),
             is_lower=change_of([claim.new], [claim.old])[0] is MoveKind.LOWER_PRICE
             or claim.kind is MoveKind.PRICE_CUT,
             follows_pause=last < evidence.day,
             old_first_day=first_seen(evidence.old),
             old_last_day=None if claim.kind is MoveKind.ALSO_ADVERTISED else last,
         )
-        if claim.kind is MoveKind.PRICE_RISE and self._found.undoes_cut(finding):
-            finding.move = replace(finding.move, kind=MoveKind.PRICE_RESTORED)
-        return finding
+        if claim.kind is MoveKind.PRICE_RISE and self._moves.undoes_cut(dated):
+            dated.move = replace(dated.move, kind=MoveKind.PRICE_RESTORED)
+        return dated
 
 
 def _was_shown_before(version: Version, day: date) -> bool:
@@ -350,6 +369,6 @@ def _was_shown_before(version: Version, day: date) -> bool:
 
 
 def _last_listed(version: Version) -> date:
-    """Return the last day of a version's ad. A fresh edit is dated by its check, a day later."""
+    """Return the ad's last day. A fresh edit is dated when it was seen, which is a day later."""
     is_fresh = version.is_edit and version.first_day == version.last_day
     return version.last_day - _DAY if is_fresh else version.last_day

@@ -1,7 +1,8 @@
-"""A phrase of an advertiser, and the search keys by which similar phrases are found.
+"""Define `Phrase` (a headline part, sentence or title of an ad), and its search keys.
 
 A large domain has too many phrases to load for each new ad. Every phrase is therefore stored with
-its search keys, and only the latest phrases with the same keys are compared with a new one.
+its search keys, and `Phrasebook` compares a new phrase only with the latest that share a key. Keys
+are built from normalised text (see `keys`), so that they survive OCR errors.
 """
 
 import re
@@ -26,35 +27,38 @@ from ppcfetch.tracking.phrases.splitting import Place, is_cut
 from ppcfetch.words import MAX_NAME_LENGTH, plain
 
 HIDDEN = "[…]"
-"""Stands for a name that was hidden."""
+"""Replaces a name that was redacted from a phrase."""
 JOINT = " - "
-"""Stands between the phrases of a quotation."""
+"""Separates the phrases of a quotation."""
 GAP = " … "
-"""Stands for the middle of a long quotation."""
+"""Replaces the middle of a long quotation."""
 LONG = 12
-"""Letters of a cut phrase from which on its whole text is no news."""
+"""A truncated phrase needs this many letters for its full text to count as already known."""
 BEGINNINGS = (LONG, 7, 3)
-"""By so many first letters the whole text of a cut phrase is looked for."""
-_USUAL_SENTENCES = 4
+"""The prefix lengths used to look up the full text of a truncated phrase."""
+_MAX_USUAL_SENTENCES = 4
 
 
 @dataclass(frozen=True)
 class Phrase:
-    """A text that an advertiser has shown in one place of its ads."""
+    """A text that an advertiser has shown in a headline, description or further title."""
 
     id: int
     topic: int
+    """The ID shared by phrases with the same meaning or terms: "Only $80" and "Tents $80"."""
     advertiser_id: str
     text: str
     place: Place
     is_exact: bool
+    """False if the text came from OCR."""
     terms: Terms | None = None
+    """What the phrase offers, such as a price of $80."""
     is_variant: bool = False
     """Whether the phrase makes a known offer in other words."""
     name: "Phrase | None" = None
-    """What is quoted with an offer: the whole headline, and perhaps one further phrase."""
+    """The context quoted before an offer: the whole headline, and perhaps one more phrase."""
     former_topics: tuple[int, ...] = ()
-    """Its topics and families under earlier rules. Unticked rows of reports are named by these."""
+    """Topic and family IDs under earlier rules, by which reports identify deselected rows."""
     language: str = ""
     """The code of the language of its first ad, or "" if that is not known."""
 
@@ -63,7 +67,7 @@ class Phrase:
 
     @property
     def quote(self) -> str:
-        """The text to show: the whole headline, and the phrase if it stands elsewhere."""
+        """The text to display: the whole headline, then the phrase unless it is part of that."""
         if self.name is None:
             return self.text
         if self.place is Place.HEADLINE and self.text in self.headline:
@@ -72,15 +76,16 @@ class Phrase:
 
     @property
     def excerpt(self) -> str:
-        """The quotation as people get it. A long one loses its middle rather than its amount."""
-        whole, half = plain(self.quote, len(self.quote)), MAX_NAME_LENGTH // 2
-        amounts = [plain(one.amount.written) for one in self.terms.amounts] if self.terms else []
-        end = min((whole.rfind(one) + len(one) for one in amounts), default=0)
-        if len(whole) > MAX_NAME_LENGTH and end >= MAX_NAME_LENGTH:
-            start = min(end - half // 2, len(whole) - half + len(GAP))
-            head = re.sub(r"\s\S{0,20}$|[\d.,]+$", "", whole[:half])
-            whole = head + GAP + re.sub(r"^\S{0,20}\s|^[\d.,]+", "", whole[start:])
-        return plain(whole)
+        """`quote`, shortened for display. It loses its middle rather than its amount."""
+        text, half = plain(self.quote, len(self.quote)), MAX_NAME_LENGTH // 2
+        amounts = [plain(term.amount.written) for term in self.terms.amounts] if self.terms else []
+        amount_end = min((text.rfind(amount) + len(amount) for amount in amounts), default=0)
+        if len(text) > MAX_NAME_LENGTH and amount_end >= MAX_NAME_LENGTH:
+            tail_start = min(amount_end - half // 2, len(text) - half + len(GAP))
+            # Avoid cutting through a word or a number.
+            head = re.sub(r"\s\S{0,20}$|[\d.,]+$", "", text[:half])
+            text = head + GAP + re.sub(r"^\S{0,20}\s|^[\d.,]+", "", text[tail_start:])
+        return plain(text)
 
     @property
     def headline(self) -> str:
@@ -89,15 +94,18 @@ class Phrase:
 
     @cached_property
     def own_words(self) -> str:
-        """An offer without its amounts. A bare one, such as "From £49", has its whole quotation."""
+        """The offer with `#` for amounts, plus its context if it names no product itself.
+
+        The parts are sorted, so "Tents - From £49" and "From £49 - Tents" give "From # - Tents".
+        """
         parts = [self.text]
         if self.name and self.name.place is not Place.HEADLINE and self.needs_label:
             is_in_list = self.place is Place.TITLE or not self.is_bare
             parts = [self.name.text, self.text] if is_in_list else self.quote.split(JOINT)
         elif self.is_bare and self.name:
             parts = self.headline.split(JOINT) + ([] if self.place is Place.HEADLINE else parts)
-        blanked = (without_amounts(one, self.terms).rstrip("!") for one in parts)
-        return JOINT.join(sorted(blanked, key=key_of))
+        masked = (without_amounts(part, self.terms).rstrip("!") for part in parts)
+        return JOINT.join(sorted(masked, key=key_of))
 
     @property
     def subject(self) -> frozenset[str]:
@@ -124,7 +132,7 @@ class Phrase:
 
     @property
     def is_for_a_thing(self) -> bool:
-        """Whether this is a price or a discount, and no perk."""
+        """Whether this is a product's price or discount, rather than a perk like free delivery."""
         terms = self.terms
         if terms is None or terms.kind not in {OfferKind.AMOUNT, OfferKind.BUNDLE}:
             return False
@@ -144,18 +152,18 @@ class Phrase:
 
     @property
     def is_offer(self) -> bool:
-        """Whether the phrase offers something. "5% Deposit" has an amount, but is no offer."""
+        """Whether the phrase offers something. "5% Deposit" has an amount, but does not."""
         terms = self.terms
-        return terms is not None and {one.role for one in terms.amounts} != {AmountRole.UNKNOWN}
+        return terms is not None and {term.role for term in terms.amounts} != {AmountRole.UNKNOWN}
 
     @property
     def is_sale(self) -> bool:
-        """Whether it announces a sale without an amount."""
+        """Whether the phrase announces a sale without an amount."""
         return self.terms is not None and self.terms.kind is OfferKind.SALE
 
     @property
     def says_was(self) -> bool:
-        """Whether it has one price, and says that this was higher before."""
+        """Whether the phrase has one price and a higher former price: "Was $80, Now $60"."""
         terms = self.terms
         if not (terms and terms.former and terms.says_was):
             return False
@@ -164,7 +172,7 @@ class Phrase:
 
 
 def terms_of(phrase: Phrase) -> Terms:
-    """Return the terms of a phrase that is known to have some."""
+    """Return an offer's terms. Raises: ValueError if the phrase has none."""
     if phrase.terms is None:
         raise ValueError("the phrase is no offer")
     return phrase.terms
@@ -172,7 +180,7 @@ def terms_of(phrase: Phrase) -> Terms:
 
 def has_long_description(ad: Iterable[Phrase]) -> bool:
     """Return whether an ad has so many sentences that each may be about something else."""
-    return sum(one.place is Place.DESCRIPTION for one in ad) > _USUAL_SENTENCES
+    return sum(phrase.place is Place.DESCRIPTION for phrase in ad) > _MAX_USUAL_SENTENCES
 
 
 def offer_key(phrase: Phrase) -> str:
@@ -182,20 +190,20 @@ def offer_key(phrase: Phrase) -> str:
 
 
 def text_key(phrase: Phrase) -> str:
-    """Return the search key that only this very phrase has."""
+    """Return the search key for an exact match of advertiser, ad field, text and context."""
     name = phrase.name.quote if phrase.name else ""
     return f"text {phrase.advertiser_id} {phrase.place} {phrase.text}\n{name}"
 
 
 def terms_key(terms: Terms | None) -> str:
-    """Return the search key of all ways to write the same terms."""
+    """Return the search key shared by equal terms, however they are worded."""
     return f"terms {terms.kind} {terms.detail} {amounts_key(terms)}" if terms else "no terms"
 
 
 def amounts_key(terms: Terms) -> str:
-    """Return the search key of the same amounts, for whichever period."""
+    """Return the search key shared by equal amounts, ignoring a period such as "a month"."""
     amounts = (
-        (one.role, one.amount.value.normalize(), one.amount.currency) for one in terms.amounts
+        (term.role, term.amount.value.normalize(), term.amount.currency) for term in terms.amounts
     )
     return " ".join(
         ["amounts", *sorted({f"{role}:{value:f}{unit}" for role, value, unit in amounts})]
@@ -208,31 +216,32 @@ def outline_key(phrase: Phrase) -> str:
 
 
 def end_keys(phrase: Phrase) -> list[str]:
-    """Return two search keys, of which one misread letter leaves at least one as it is."""
+    """Return a prefix key and a suffix key, so that one of them survives a misread letter."""
     digits, key = digits_of(phrase.text, phrase.terms), key_of(phrase.text)
     return [f"start {digits} {key[:3]}", f"end {digits} {key[-3:]}"]
 
 
 def numberless_key(phrase: Phrase) -> str:
     """Return the search key of an advertiser's phrases that differ only in their numbers."""
-    words = words_of("".join(one for one in phrase.text if not one.isdecimal()))
+    words = words_of("".join(char for char in phrase.text if not char.isdecimal()))
     return f"{phrase.advertiser_id} words {' '.join(words)}"
 
 
 def comparison_keys(phrase: Phrase) -> list[str]:
-    """Return the search keys that a message shares with those that it may replace or repeat."""
+    """Return keys for finding phrases that this one may replace or repeat; none for an offer."""
     words = words_of(phrase.text)
     frames = [f"first words {words[:2]}", f"last words {words[-2:]}"]
     return [] if phrase.terms else [numberless_key(phrase), *frames]
 
 
 def word_keys(phrase: Phrase) -> list[str]:
-    """Return a search key for each word that says what a phrase is about."""
+    """Return a search key for each content word of a phrase."""
     return [f"word {word}" for word in sorted(phrase.words)]
 
 
 def search_keys(phrase: Phrase) -> set[str]:
     """Return all search keys under which a phrase is found."""
+    # Quotations and joined headlines are only looked up exactly.
     if phrase.name or (phrase.place is Place.HEADLINE and JOINT in phrase.text):
         return {text_key(phrase)}
     keys = {text_key(phrase), *comparison_keys(phrase)}

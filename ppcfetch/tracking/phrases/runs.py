@@ -1,4 +1,7 @@
-"""When an offer runs, and when it has ended. The news and the table of offers share this rule."""
+"""Decide when an offer is running and when it has ended, for both news and tables of offers.
+
+An *offer run* is a period in which an offer was shown, such as "$80" from 1 to 9 March.
+"""
 
 from collections.abc import Iterable
 from datetime import date, timedelta
@@ -26,7 +29,7 @@ class Run(NamedTuple):
 
 
 def join_runs(ads: Iterable[Run]) -> list[Run]:
-    """Return the runs of an offer, the earliest first, given its days in each ad."""
+    """Merge an offer's periods in single ads into runs, the earliest first."""
     runs: list[Run] = []
     for ad in sorted(ads):
         gap = (ad.first_day - runs[-1].last_day).days - 1 if runs else 0

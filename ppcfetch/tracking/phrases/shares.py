@@ -1,4 +1,8 @@
-"""The share of a domain's ads that a move concerns: before or after it, whichever is larger."""
+"""Compute `Move.share`: the fraction of a domain's ads affected by a move, such as a price cut.
+
+The fraction is measured before and after the move, and the larger counts. Multiplied by the move's
+size, it gives the *reach* that ranks news. A `Sighting` is one phrase in one version of an ad.
+"""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -23,39 +27,39 @@ _DAY = timedelta(days=1)
 
 
 def widen_share(history: History, finding: Finding, shown: Sequence[Sighting], by: date) -> None:
-    """Raise a move's share to that of some ads on a day, or on their last day before it."""
+    """Raise a move's fraction to cover the ads `shown` on day `by`, or their earlier last day."""
     _raise_share(history, finding, *_count_shown(shown, by))
 
 
 def widen_share_by_old_ads(history: History, change: Finding, *others: Finding) -> None:
-    """Raise the share of each change to that of the ads which the change has replaced."""
+    """Raise each change's fraction to cover the ads that the change replaced."""
 
     @cache  # Thousands of changes may replace one phrase.
     def count_replaced(phrase_id: int, day: date, last: date) -> tuple[int, date] | None:
         shown = history.sightings.get(variant_number(history.phrases[phrase_id]), ())
-        replaced = [one for one in shown if day - RECENT <= one.version.last_day <= last]
+        replaced = [seen for seen in shown if day - RECENT <= seen.version.last_day <= last]
         return _count_shown(replaced, day - _DAY) if replaced else None
 
-    for finding in (change, *others):
-        move, day = finding.move, finding.day
+    for dated in (change, *others):
+        move, day = dated.move, dated.day
         if move.kind not in REPLACING or not move.old_phrase_id:
             continue
         if counted := count_replaced(move.old_phrase_id, day, max(day, move.old_last_day or day)):
-            _raise_share(history, finding, *counted)
+            _raise_share(history, dated, *counted)
 
 
 def find_outgrown(
     history: History, found: Findings, day: date, shown: Sequence[Sighting]
 ) -> Finding | None:
-    """Return the spread of an offer that began in too few ads for a notification."""
+    """Return a spread move if an offer, launched in too few ads to notify of, now has enough."""
     offer = shown[0].phrase
-    begun = found.changes_to(offer.topic, offer.advertiser_id, day - ACTIVE)
-    is_stored = begun and all(one.event_id and one.day < day for one in begun)
-    # After a single day, the offer's own row is told once more ads show the offer.
-    reach = sum(weigh_move(replace(one.move, is_single_day=False)) for one in begun)
+    launches = found.changes_to(offer.topic, offer.advertiser_id, day - ACTIVE)
+    is_stored = launches and all(launch.event_id and launch.day < day for launch in launches)
+    # Ignore `is_single_day`: such a launch is itself reported once more ads show the offer.
+    reach = sum(weigh_move(replace(launch.move, is_single_day=False)) for launch in launches)
     if not is_stored or reach >= LEAST_REACH:
         return None
-    size, ads = size_for_reach(begun[0].move), history.count_showing(offer, day)
+    size, ads = size_for_reach(launches[0].move), history.count_showing(offer, day)
     has_doubled = ads >= max(LEAST_SPREAD, 2 * history.count_showing(offer, day - RECENT))
     if has_doubled and size * ads >= LEAST_REACH * _count_running(history, day):
         return finding_of(MoveKind.OFFER_SPREAD, day, shown, size=size)
@@ -63,40 +67,43 @@ def find_outgrown(
 
 
 def mark_single_day(history: History, finding: Finding) -> None:
-    """Note whether one ad showed a move's words, on one day only. A proven change is exempt."""
+    """Flag a move whose text only one ad showed, for one day. Proven changes are exempt."""
     move, day = finding.move, finding.away_since or finding.day
-    may_be = finding.ads == 1 and move.level != 1 and not move.is_minor
-    is_single_day = may_be and _was_single_day(history, move.topic, day)
+    is_candidate = finding.ads == 1 and move.level != 1 and not move.is_minor
+    is_single_day = is_candidate and _was_single_day(history, move.topic, day)
     if is_single_day is not None and is_single_day != move.is_single_day:
         finding.move = replace(move, is_single_day=is_single_day)
 
 
 def _was_single_day(history: History, topic: int, day: date) -> bool | None:
     """Return whether a topic's run is one ad on that day; None if the history lacks the run."""
-    ads = [one.version for one in history.sample(topic)]
-    runs = join_runs(Run(one.first_day, one.last_day, one.longest_pause) for one in ads)
-    run = next((one for one in runs if one.first_day <= day <= one.last_day), None)
+    ads = [sighting.version for sighting in history.sample(topic)]
+    runs = join_runs(Run(ad.first_day, ad.last_day, ad.longest_pause) for ad in ads)
+    run = next((run for run in runs if run.first_day <= day <= run.last_day), None)
     if run is None:
         return None
     # The archive may list a new ad with its first day only, although the ad still runs.
     has_stopped = day < history.today - LAG
-    showing = {one.ad for one in ads if one.first_day == day}
+    showing = {version.ad for version in ads if version.first_day == day}
     return has_stopped and run.first_day == run.last_day and len(showing) == 1
 
 
 def _count_shown(shown: Sequence[Sighting], by: date) -> tuple[int, date]:
+    """Return (ad count, day of the count). The day is `by`, or the ads' last day if earlier."""
     day = min(by, last_seen(shown))
-    # Ads that follow each other with one phrase do not give it more reach.
-    return len({one.ad for one, _ in shown if one.first_day <= day <= one.last_day + _DAY}), day
+    # Count simultaneous ads only: successive ads with one phrase do not add reach.
+    return len(
+        {version.ad for version, _ in shown if version.first_day <= day <= version.last_day + _DAY}
+    ), day
 
 
 def _raise_share(history: History, finding: Finding, ads: int, day: date) -> None:
-    if finding.event_id and ads >= SAMPLE:  # Of the ads that were judged before, few are loaded.
+    if finding.event_id and ads >= SAMPLE:  # Only a sample of the older ads is loaded.
         ads = max(ads, finding.ads)
     running = max(ads, _count_running(history, day))
     finding.move = replace(finding.move, share=max(round(ads / running, 6), finding.move.share))
 
 
 def _count_running(history: History, day: date) -> int:
-    """The archive lists some running ads late, so the count of the last days is too low."""
-    return max(1, *(history.count_ads("", one) for one in (day, day - LAG)))
+    """Count running ads on `day` or, if more, `LAG` earlier: the archive lists some ads late."""
+    return max(1, *(history.count_ads("", when) for when in (day, day - LAG)))

@@ -1,4 +1,7 @@
-"""Find phrases that differ in one slot, such as "Watch <a show> Online"."""
+"""Group ad phrases that follow one template, so that they are reported in one news row.
+
+In "Watch <a show> Online", the varying words are the *slot* and the fixed words the *frame*.
+"""
 
 import re
 from collections import defaultdict
@@ -10,33 +13,36 @@ from ppcfetch.tracking.phrases.keys import words_of
 from ppcfetch.tracking.phrases.moves import MANY
 from ppcfetch.tracking.phrases.phrase import Phrase
 
-_MODEL = re.compile(r"[A-Z]-?\d|\d[A-Z]")
-_SLOT = 4
-"""The most words in a slot."""
-_FRAME = 2
-"""The fewest words around a slot."""
+_MODEL_PATTERN = re.compile(r"[A-Z]-?\d|\d[A-Z]")
+_MAX_SLOT_WORDS = 4
+_MIN_FRAME_WORDS = 2
 
 
 def find_families(history: History) -> Mapping[int, int]:
-    """Map each of three or more such phrases to the topic of the first, to give them one row."""
+    """Map each topic ID in a group of three or more with one frame to the group's first."""
     members: defaultdict[Hashable, list[int]] = defaultdict(list)
     for topic in history.topics:
         if (sightings := history.sample(topic)) and not sightings[0].phrase.terms:
             for frame in set(_frames(sightings[0].phrase)):
                 members[frame].append(topic)
     families: dict[int, int] = {}
-    for topics in sorted(members.values(), key=lambda own: (-len(own), own[0])):
+    for topics in sorted(members.values(), key=lambda group: (-len(group), group[0])):
         if len(topics) >= MANY:
             families |= {topic: families.get(topic, topics[0]) for topic in topics}
     return families
 
 
 def _frames(phrase: Phrase) -> Iterator[Hashable]:
+    """Yield (ad field, words before, words after) for every possible slot in a phrase."""
     words = tuple(words_of(phrase.text))
     # A slot may hold a model, such as "Kite X-5", but no number that stands alone.
-    numbers = fold(" ".join(one for one in phrase.text.split() if not _MODEL.search(one))).split()
+    numbers = fold(
+        " ".join(word for word in phrase.text.split() if not _MODEL_PATTERN.search(word))
+    ).split()
     is_number = [not word.isalpha() and word in numbers for word in fold(phrase.text).split()]
-    for length in range(1, min(_SLOT, len(words) - _FRAME, (len(words) + 1) // 2) + 1):
+    for length in range(
+        1, min(_MAX_SLOT_WORDS, len(words) - _MIN_FRAME_WORDS, (len(words) + 1) // 2) + 1
+    ):
         for start in range(len(words) - length + 1):
             if not any(is_number[start : start + length]):
                 yield phrase.place, words[:start], words[start + length :]

@@ -1,4 +1,8 @@
-"""Split an ad into phrases: the parts of its headline, its sentences and its further titles."""
+"""Split an ad's text into phrases: headline parts, sentences and further titles (sitelinks).
+
+"Tents From $80 | Oakly" gives "Tents From $80" and "Oakly". Common OCR errors in separators and
+numbers are corrected on the way. `Phrasebook` then matches the pieces to known phrases.
+"""
 
 import re
 from collections.abc import Iterator, Sequence
@@ -8,34 +12,36 @@ from functools import cache
 
 from ppcfetch.text.languages.loader import entries, files
 
-_LONGEST = 300
-"""Characters of a phrase. Google allows 90, so a longer text is treated as cut short."""
-_COUNTDOWN = re.compile(r"\{=?(?:GLOBAL_)?COUNTDOWN\([^{}]{0,80}\}?", re.IGNORECASE)
-"""Google shows the time that is left in the place of this tag."""
-_PLACEHOLDER = re.compile(r"\{[^:{}]{3,30}:([^{}]*)\}?")
-_DOTS = re.compile(r"(?<!\[)(?:…|[.,]?\.[.,]?\.+|,\.,?(?= |$))")
-_IN_HEADLINE = re.compile(r" [-–—] | ?[|\uff5c] ?| [-–—](?=…)")
+_MAX_CHARS = 300
+"""A longer phrase is truncated. Google itself allows only 90 characters."""
+_COUNTDOWN_PATTERN = re.compile(r"\{=?(?:GLOBAL_)?COUNTDOWN\([^{}]{0,80}\}?", re.IGNORECASE)
+"""Matches the tag that Google replaces with the time remaining."""
+_PLACEHOLDER_PATTERN = re.compile(r"\{[^:{}]{3,30}:([^{}]*)\}?")
+"""Matches a tag such as "{KeyWord:Tents}", and captures its default text."""
+_ELLIPSIS_PATTERN = re.compile(r"(?<!\[)(?:…|[.,]?\.[.,]?\.+|,\.,?(?= |$))")
+_SEPARATOR_PATTERN = re.compile(r" [-–—] | ?[|\uff5c] ?| [-–—](?=…)")
 # OCR loses a space beside a dash, and reads a bar as a letter. In "-l5%", the dash is a minus.
-_IN_MISREAD_HEADLINE = re.compile(
-    rf"{_IN_HEADLINE.pattern}| l |(?<=\S)[-–] (?![a-z&])| [-–](?=\D)(?![lIS][\dO]+ ?%)"
+_OCR_SEPARATOR_PATTERN = re.compile(
+    rf"{_SEPARATOR_PATTERN.pattern}| l |(?<=\S)[-–] (?![a-z&])| [-–](?=\D)(?![lIS][\dO]+ ?%)"
 )
-_NUMBER_IN_PICTURE = re.compile(
+_OCR_NUMBER_PATTERN = re.compile(
     r"(?<=[$£€])[\dOlIS.,]*\d[\dOlIS]*\b|\b(?:[lI]?\d[\dOlIS.,]*|[lIS][\dO]+)(?= ?(?:[%€]|kr\b))"
     r"|(?<=[$£€] )[lIS]\d*[.,]\d\d\b|\b[lIS]\d+[.,]\d\d(?= ?€)"
     r"|(?<![A-Za-z])\d[\dOl.,]*(?= ?[円원元₽])"
     r"|(?<=[A-Z]{3} )[\dOlIS.,]*\d[\dOlIS]*\b|\b(?:l\d|\d+[Ol]\d|\d+O)[\dOl]*\b"
 )
-_WAS_AND_NOW = re.compile(
+"""Matches a number in which OCR may have read digits as letters, as in "$8O" or "l5%"."""
+_WAS_NOW_PATTERN = re.compile(
     r"\b((was|now) (?:only |just )?[$£€][\d.,]{0,12}\d)(?:[.!]| [-–|]) "
     r"(?=(?!\2)(?:was|now) (?:only |just )?[$£€])",
     re.IGNORECASE,
 )
-"""Finds the sign in "Was $80 | Now $60", whose two parts are one offer."""
+"""Matches the separator in "Was $80 | Now $60", whose two parts are one offer."""
 _AS_DIGITS = str.maketrans("OlIS", "0115")
 
 
 class Place(StrEnum):
-    """Where a phrase stands in an ad."""
+    """The field of an ad in which a phrase appears."""
 
     HEADLINE = "headline"
     DESCRIPTION = "description"
@@ -44,14 +50,14 @@ class Place(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Piece:
-    """A phrase as one preview shows it. The text of a phrase that is cut short ends in `…`."""
+    """The raw text of a phrase in one ad. Truncated text ends in `…`."""
 
     text: str
     place: Place
     is_exact: bool
     """False if the text was read from a picture."""
     context: str = field(default="", compare=False)
-    """All words of its ad, which show the language."""
+    """The ad's full text, used to detect the language."""
 
 
 def split_ad(
@@ -59,13 +65,13 @@ def split_ad(
 ) -> list[Piece]:
     """Return the phrases of an ad in their order."""
     parts = (
-        (Place.HEADLINE, [headline], _IN_HEADLINE if is_exact else _IN_MISREAD_HEADLINE),
+        (Place.HEADLINE, [headline], _SEPARATOR_PATTERN if is_exact else _OCR_SEPARATOR_PATTERN),
         (Place.DESCRIPTION, [description], _sentence_end()),
-        (Place.TITLE, titles, _IN_HEADLINE),
+        (Place.TITLE, titles, _SEPARATOR_PATTERN),
     )
     context = ". ".join(filter(None, (headline, description, *titles)))
     return [
-        Piece(phrase if is_exact else _with_digits(phrase), place, is_exact, context)
+        Piece(phrase if is_exact else _fix_ocr_errors(phrase), place, is_exact, context)
         for place, texts, separator in parts
         for text in texts
         for phrase in _split(text or "", separator)
@@ -73,31 +79,33 @@ def split_ad(
 
 
 def is_cut(text: str) -> bool:
-    """Return whether a phrase is cut short."""
+    """Return whether a phrase is truncated."""
     return text.endswith("…")
 
 
 @cache
 def _sentence_end() -> re.Pattern[str]:
-    short = (one for parts in files().values() for one in entries(parts.get("abbreviations", "")))
+    abbreviations = (
+        entry for parts in files().values() for entry in entries(parts.get("abbreviations", ""))
+    )
     return re.compile(
         "(?<=[.!?])"
-        + "".join(rf"(?<!(?<![^\W\d]){one})" for one in short)
+        + "".join(rf"(?<!(?<![^\W\d]){entry})" for entry in abbreviations)
         + r"(?<!\b[A-Za-z]\.)(?: |(?=[A-Z][a-z ]))|(?<=[。\uff01\uff1f])| · | \| "
     )
 
 
 def _split(text: str, separator: re.Pattern[str]) -> Iterator[str]:
-    text = _WAS_AND_NOW.sub(r"\1, ", _COUNTDOWN.sub("[…]", text))
-    whole = _DOTS.sub("…\n", " ".join(_PLACEHOLDER.sub(r"\1", text).split()))
-    for line in whole.split("\n"):
+    text = _WAS_NOW_PATTERN.sub(r"\1, ", _COUNTDOWN_PATTERN.sub("[…]", text))
+    cleaned = _ELLIPSIS_PATTERN.sub("…\n", " ".join(_PLACEHOLDER_PATTERN.sub(r"\1", text).split()))
+    for line in cleaned.split("\n"):
         for part in separator.split(line):
             phrase = part.strip(" |").removesuffix(".").removesuffix(",")
             if any(map(str.isalnum, phrase)):
-                yield phrase if len(phrase) <= _LONGEST else f"{phrase[:_LONGEST]}…"
+                yield phrase if len(phrase) <= _MAX_CHARS else f"{phrase[:_MAX_CHARS]}…"
 
 
-def _with_digits(text: str) -> str:
+def _fix_ocr_errors(text: str) -> str:
     """Return a text in which "$8O" is "$80" again, and a dash within a word is a hyphen."""
     text = re.sub(r"(?<=[a-z])–(?=[A-Za-z])", "-", text)
-    return _NUMBER_IN_PICTURE.sub(lambda found: found[0].translate(_AS_DIGITS), text)
+    return _OCR_NUMBER_PATTERN.sub(lambda match: match[0].translate(_AS_DIGITS), text)

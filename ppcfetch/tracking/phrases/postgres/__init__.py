@@ -1,4 +1,4 @@
-"""Store the phrases of ads, have the rules judge them, and store the moves as events.
+"""Store the phrases of ads, detect moves such as price cuts, and store those as events.
 
 Start at `wording_queue`, then read `moves`.
 """

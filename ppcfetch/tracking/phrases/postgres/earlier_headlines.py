@@ -1,4 +1,4 @@
-"""What a headline said before a stored cut, rise or change of its discount."""
+"""Reconstruct a headline from before a price or discount change, for the domain page."""
 
 from collections.abc import Mapping, Sequence
 from datetime import date
@@ -14,9 +14,10 @@ from ppcfetch.tracking.phrases.moves import Move
 from ppcfetch.tracking.phrases.phrase import Phrase
 from ppcfetch.tracking.phrases.postgres.phrase_store import read_phrases
 
-_MOVES = msgspec.json.Decoder(Move)
+_MOVE_DECODER = msgspec.json.Decoder(Move)
 
-_CHANGES = planned_once("""
+# One row per requested ad and confirmed change to one of its current offers, oldest first.
+_SELECT_CHANGES = planned_once("""
 SELECT place - 1 AS place, creative_ids, CAST(move AS text) AS move
 FROM unnest(CAST(:advertisers AS text[]), CAST(:creatives AS text[]))
     WITH ORDINALITY AS asked (payer, creative, place)
@@ -38,31 +39,33 @@ ORDER BY day, id
 def read_earlier_headlines(
     connection: Connection, domain: DomainName, wordings: Sequence[SameAds], day: date
 ) -> Mapping[int, str]:
-    """Return the headline with its old amount, by the place of each wording that has changed."""
-    ads = [one.face.ad for one in wordings]
-    values = {
+    """Return headlines with their old amounts, by index in `wordings` (groups of equal ads)."""
+    ads = [wording.face.ad for wording in wordings]
+    parameters = {
         "domain": domain.name,
         "day": day,
-        "advertisers": [one.advertiser_id for one in ads],
-        "creatives": [one.creative_id for one in ads],
+        "advertisers": [ad.advertiser_id for ad in ads],
+        "creatives": [ad.creative_id for ad in ads],
     }
     changes = [
         (row.place, move.old_phrase_id, move.phrase_id)
-        for row in connection.execute(_CHANGES, values)
-        if (move := _MOVES.decode(row.move)).level == 1 and move.old_phrase_id
+        for row in connection.execute(_SELECT_CHANGES, parameters)
+        if (move := _MOVE_DECODER.decode(row.move)).level == 1 and move.old_phrase_id
         if set(row.creative_ids).intersection(wordings[row.place].ids)
     ]
-    phrases = read_phrases(connection, domain.name, {one for _, *ids in changes for one in ids})
-    headlines = [one.content.words.headline or "" for one in wordings]
+    phrases = read_phrases(connection, domain.name, {key for _, *ids in changes for key in ids})
+    headlines = [wording.content.words.headline or "" for wording in wordings]
     return {
-        place: headlines[place].replace(phrases[new].text, _before(phrases[old], phrases[new]))
-        for place, old, new in changes
-        if phrases[new].text in headlines[place]
+        index: headlines[index].replace(
+            phrases[new].text, _with_old_amount(phrases[old], phrases[new])
+        )
+        for index, old, new in changes
+        if phrases[new].text in headlines[index]
     }
 
 
-def _before(old: Phrase, new: Phrase) -> str:
-    """Return the new words with the old amount, since case and OCR's noise are no change."""
+def _with_old_amount(old: Phrase, new: Phrase) -> str:
+    """Return the new text with the old amount, so that case and OCR noise show no difference."""
     words = new.text
     for was, now in changed_terms(old.terms, new.terms) if old.terms and new.terms else ():
         start, end = now.amount.start, now.amount.end

@@ -1,4 +1,8 @@
-"""The rows of `events` that are about phrases and offers, as the findings of the rules."""
+"""Read and write *moves* (changes in ad text, such as a price cut) as rows of `events`.
+
+The column `move` holds a `Move` as JSON. Its `topic` identifies the phrase or offer that the move
+leads to, and `old_topic` the one replaced. Only endings have `away_since`.
+"""
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any
@@ -11,13 +15,13 @@ from ppcfetch.tracking.phrases.findings import Finding
 from ppcfetch.tracking.phrases.moves import ENDINGS, Move, MoveKind
 from ppcfetch.tracking.phrases.phrase import Phrase
 
-_MOVES = msgspec.json.Decoder(Move)
-_CLAIMS = 2_000
+_MOVE_DECODER = msgspec.json.Decoder(Move)
+_MAX_MOVES_PER_TOPIC = 2_000
 
-# For each topic: how it last began, how it last ended, and how it was last replaced. Products
-# with one price share a topic, so the latest claims from and to a topic can be asked for too.
-# Only the indexes by topic serve `domain || ''`, so stale statistics cannot favour another.
-_OF_TOPICS = text(f"""
+# One row per event: each topic's latest start, ending and replacement. Products with one price
+# share a topic, so `with_unsettled` adds the other recent moves from and to it.
+# `domain || ''` matches only the indexes by topic, so stale statistics cannot favour another.
+_SELECT_TOPIC_MOVES = text(f"""
 SELECT CAST(move AS text), day, advertiser_id, ads, creative_ids, old_creative_id, is_doubted,
     away_since, id
 FROM unnest(CAST(:topics AS integer[])) AS topic
@@ -44,17 +48,17 @@ CROSS JOIN LATERAL (
         SELECT * FROM events
         WHERE domain || '' = :domain AND CAST(move ->> 'old_topic' AS integer) = topic
             AND :with_unsettled
-        ORDER BY day DESC LIMIT {_CLAIMS}
+        ORDER BY day DESC LIMIT {_MAX_MOVES_PER_TOPIC}
     ) UNION ALL (
         SELECT * FROM events
         WHERE domain || '' = :domain AND CAST(move ->> 'topic' AS integer) = topic
             AND away_since IS NULL AND :with_unsettled
-        ORDER BY day DESC, id DESC LIMIT {_CLAIMS}
+        ORDER BY day DESC, id DESC LIMIT {_MAX_MOVES_PER_TOPIC}
     )
 ) last
 """)
 
-_STORE = text("""
+_INSERT_EVENT = text("""
 INSERT INTO events (
     domain, kind, fetch_id, known_at, position, is_news, day, away_since, advertiser_id, ads,
     creative_ids, old_creative_id, read_ads, is_offer, is_doubted, move
@@ -64,7 +68,7 @@ INSERT INTO events (
 )
 """)
 
-_REVISE = text("""
+_UPDATE_EVENT = text("""
 UPDATE events SET kind = :kind, day = :day, away_since = :away_since, advertiser_id = :advertiser,
     ads = :ads, creative_ids = CAST(:creatives AS text[]), old_creative_id = :old,
     is_offer = :is_offer, is_doubted = :is_doubted, move = CAST(:move AS jsonb)
@@ -75,15 +79,15 @@ WHERE id = :id
 def read_findings(
     connection: Connection, domain: str, topics: Collection[int], *, with_unsettled: bool = False
 ) -> list[Finding]:
-    """Return the last moves of some topics, and perhaps all that may still rise or be undone."""
-    values = {"domain": domain, "topics": list(topics)}
-    rows = connection.execute(_OF_TOPICS, values | {"with_unsettled": with_unsettled})
+    """Return the topics' latest moves; `with_unsettled` adds all that may still be revised."""
+    parameters = {"domain": domain, "topics": list(topics)}
+    rows = connection.execute(_SELECT_TOPIC_MOVES, parameters | {"with_unsettled": with_unsettled})
     return list(map(finding_from, {row.id: row for row in rows}.values()))
 
 
 def finding_from(row: Sequence[Any]) -> Finding:
-    """Return the finding in a row whose columns are its fields, with the move as JSON."""
-    return Finding(_MOVES.decode(row[0]), *row[1:])
+    """Build a `Finding` from a row of its fields in order, with the move as JSON."""
+    return Finding(_MOVE_DECODER.decode(row[0]), *row[1:])
 
 
 def store_findings(
@@ -91,32 +95,32 @@ def store_findings(
     found: Iterable[tuple[Finding, Mapping[str, Any]]],
     phrases: Mapping[int, Phrase],
 ) -> None:
-    """Store new findings, each with the columns that say how it is told."""
-    if rows := [_columns(one, phrases) | {**telling} for one, telling in found]:
-        connection.execute(_STORE, rows)
+    """Insert an event for each pair of a move and its extra columns, such as `is_news`."""
+    if rows := [_event_parameters(dated, phrases) | {**extra} for dated, extra in found]:
+        connection.execute(_INSERT_EVENT, rows)
 
 
 def revise_findings(
     connection: Connection, found: Iterable[Finding], phrases: Mapping[int, Phrase]
 ) -> None:
-    """Change what stored findings say. They keep their positions, so none is sent again."""
-    if rows := [_columns(one, phrases) for one in found]:
-        connection.execute(_REVISE, rows)
+    """Update stored moves. Each keeps its position in the news, so it is not sent again."""
+    if rows := [_event_parameters(dated, phrases) for dated in found]:
+        connection.execute(_UPDATE_EVENT, rows)
 
 
-def _columns(finding: Finding, phrases: Mapping[int, Phrase]) -> dict[str, Any]:
-    move = finding.move
+def _event_parameters(dated: Finding, phrases: Mapping[int, Phrase]) -> dict[str, Any]:
+    move = dated.move
     kind = Kind.WORDING_CHANGED if move.old_phrase_id else Kind.WORDING_NEW
     return {
-        "id": finding.event_id,
+        "id": dated.event_id,
         "kind": (Kind.WORDING_ENDED if move.kind in ENDINGS else kind).value,
-        "day": finding.day,
-        "away_since": finding.away_since,
-        "advertiser": finding.advertiser_id,
-        "ads": finding.ads,
-        "creatives": list(finding.creative_ids[:SHOWN]),
-        "old": finding.old_creative_id,
+        "day": dated.day,
+        "away_since": dated.away_since,
+        "advertiser": dated.advertiser_id,
+        "ads": dated.ads,
+        "creatives": list(dated.creative_ids[:SHOWN]),
+        "old": dated.old_creative_id,
         "is_offer": phrases[move.phrase_id].terms is not None,
-        "is_doubted": finding.is_doubted,
+        "is_doubted": dated.is_doubted,
         "move": msgspec.json.encode(move).decode(),
     }

@@ -1,6 +1,8 @@
-"""Write the events of phrases and offers, from the versions of a domain's ads.
+"""Detect a domain's *moves* (changes in ad text, such as price cuts), and store them as events.
 
-Each step judges a bounded number of versions, and loads only the history that bears on them.
+Workers call `write_moves` for domains in `event_queue`. Each call evaluates one batch of pending
+*versions* (an ad's text over a range of days), loading only the relevant history. A *check* is one
+update of the domain's ads, and a *topic* is the ID shared by equivalent phrases.
 """
 
 from collections.abc import Mapping, Sequence
@@ -33,9 +35,9 @@ from ppcfetch.tracking.phrases.postgres.pending import (
 from ppcfetch.tracking.phrases.postgres.stored_history import StoredHistory
 
 STEP = 2_000
-"""The most versions that one transaction judges."""
+"""One transaction evaluates at most this many versions."""
 
-_DOMAIN = text(f"""
+_SELECT_DOMAIN = text(f"""
 SELECT complete_fetch_id, checked_at, clock_timestamp() AS now, began.day AS tracked_from,
     began.fetch_id AS first_fetch_id,
     EXISTS (SELECT FROM takedowns WHERE domain = :domain) AS is_taken_down
@@ -44,59 +46,68 @@ WHERE domain = :domain AND kind = '{Kind.TRACKING_BEGAN}' AND advertiser_id IS N
 LIMIT 1
 """)
 
-_POSITION_THEN = text("""
+_SELECT_POSITION_AT = text("""
 SELECT coalesce(max(position), 0) FROM events
 WHERE domain = :domain AND is_news AND known_at <= :known_at
 """)
 
-_NOTE_DATED = text("UPDATE phrase_rules SET dated_at = :checked_at WHERE domain = :domain")
+_UPDATE_DATED_AT = text("UPDATE phrase_rules SET dated_at = :checked_at WHERE domain = :domain")
 
 
 def write_moves(connection: Connection, queued: QueuedDays, most: int = STEP) -> date | None:
-    """Take a step for a domain, of at most so many versions.
+    """Evaluate up to `most` versions of a queued domain, and update its tables of offers.
 
-    Return the queued first day when all is done, a later day if more can be done at once, and None
-    if the rest has to wait.
+    Return `queued.first_day` when finished, a later day if another batch can follow immediately, or
+    None if the remaining versions must wait.
     """
-    domain = connection.execute(_DOMAIN, {"domain": queued.domain}).one_or_none()
+    domain = connection.execute(_SELECT_DOMAIN, {"domain": queued.domain}).one_or_none()
     if domain is None:
         return queued.first_day
-    reached = _judge_step(connection, queued, domain, most)
-    if reached != queued.first_day and (reached or has_unrecorded(connection, queued.domain)):
-        return reached  # The next steps would queue the same ads for their offers again.
+    progress = _process_batch(connection, queued, domain, most)
+    if progress != queued.first_day and (progress or has_unrecorded(connection, queued.domain)):
+        return progress  # Skip the offers: the next batches would queue the same ads again.
     today = archive_day(domain.checked_at)
-    # Each judged version may also queue the ad that it has replaced.
+    # Each evaluated version may also queue the ad that it has replaced.
     if not offer_store.store_offers(connection, queued.domain, today, 2 * most):
         return queued.first_day + timedelta(days=1)
-    if reached == queued.first_day:
+    if progress == queued.first_day:
         offer_store.note_all_read(connection, queued.domain, today)
-    return reached
+    return progress
 
 
-def _judge_step(
-    connection: Connection, queued: QueuedDays, domain: Row[Any], most: int
+def _process_batch(
+    connection: Connection, queued: QueuedDays, domain: Row[Any], limit: int
 ) -> date | None:
-    step, more = _Step(connection, queued, domain, most), queued.first_day + timedelta(days=1)
-    if not (step.upgrade_rules() and step.correct()):
-        return more
-    every = read_all_older(connection, queued.domain, domain.checked_at)
-    ready = read_readiness(connection, every, domain)
-    step.note_days(every.active)
-    step.usual["read_ads"] = ready.read_ads
-    if not step.judge(ready.groups) or (ready.is_all and not step.review()):
-        return more
+    batch, unfinished = (
+        _Batch(connection, queued, domain, limit),
+        queued.first_day + timedelta(days=1),
+    )
+    if not (batch.upgrade_rules() and batch.correct()):
+        return unfinished
+    active_ads = read_all_older(connection, queued.domain, domain.checked_at)
+    ready = read_readiness(connection, active_ads, domain)
+    batch.note_days(active_ads.active)
+    batch.usual["read_ads"] = ready.read_ads
+    if not batch.judge(ready.groups) or (ready.is_all and not batch.review()):
+        return unfinished
     return queued.first_day if ready.is_all else None
 
 
-class _Step:
-    """The work of one transaction. Each part returns whether it has left nothing to do."""
+class _Batch:
+    """The work of one transaction. Methods that return a bool return whether they finished."""
 
     def __init__(
-        self, connection: Connection, queued: QueuedDays, domain: Row[Any], most: int
+        self, connection: Connection, queued: QueuedDays, domain: Row[Any], limit: int
     ) -> None:
-        self._connection, self._queued, self._domain, self._most = connection, queued, domain, most
-        self._name, self._today = queued.domain, archive_day(domain.checked_at)
+        self._connection, self._queued, self._domain, self._limit = (
+            connection,
+            queued,
+            domain,
+            limit,
+        )
+        self._domain_name, self._today = queued.domain, archive_day(domain.checked_at)
         self._rules = rules_upgrade.read_rules(connection, queued.domain)
+        # The default column values for new events.
         self.usual: dict[str, Any] = {
             "domain": queued.domain,
             "fetch": domain.complete_fetch_id,
@@ -107,34 +118,36 @@ class _Step:
         }
 
     def upgrade_rules(self) -> bool:
-        """Bring what earlier rules have read and found up to date."""
+        """Reprocess the phrases and moves that an earlier revision of the rules stored."""
         connection, rules = self._connection, self._rules
         if not rules.is_upgrading:
             return True
-        is_unread = rules.next_version_id is not None
-        if is_unread and not rules_upgrade.read_again(connection, rules, self._most):
+        needs_parsing = rules.next_version_id is not None
+        if needs_parsing and not rules_upgrade.read_again(connection, rules, self._limit):
             return False
         past = Group("past", self._domain.first_fetch_id)
-        ids = read_pending_ids(connection, self._name, past, self._most)
+        ids = read_pending_ids(connection, self._domain_name, past, self._limit)
         if ids:
-            self._judge_again(ids)
-        if len(ids) == self._most:
+            self._reevaluate(ids)
+        if len(ids) == self._limit:
             return False
-        return rules_upgrade.settle_claims(connection, rules, self._today, self._most)
+        return rules_upgrade.settle_claims(connection, rules, self._today, self._limit)
 
     def correct(self) -> bool:
-        """Put the versions whose pictures were read better back into the history."""
-        ids = read_pending_ids(self._connection, self._name, Group("corrected", 0), self._most)
-        stored = self._stored()
+        """Re-index the versions whose text was corrected by better OCR. This yields no moves."""
+        ids = read_pending_ids(
+            self._connection, self._domain_name, Group("corrected", 0), self._limit
+        )
+        loader = self._new_loader()
         if ids:
-            versions = stored.name(stored.read_versions(ids))
-            history = History(stored.phrases, self._today)
-            sightings.mark_judged(self._connection, self._name, history, versions)
-        return len(ids) < self._most
+            versions = loader.name(loader.read_versions(ids))
+            history = History(loader.phrases, self._today)
+            sightings.mark_judged(self._connection, self._domain_name, history, versions)
+        return len(ids) < self._limit
 
     def note_days(self, active: int) -> None:
-        """Note which versions were replaced and, once after a check, which stopped or resumed."""
-        connection, name, today = self._connection, self._name, self._today
+        """Record which versions were replaced and, once per check, which stopped or resumed."""
+        connection, name, today = self._connection, self._domain_name, self._today
         dated_at, checked_at = self._rules.dated_at, self._domain.checked_at
         if dated_at == checked_at:
             sightings.note_days(connection, name, today)
@@ -145,120 +158,126 @@ class _Step:
             since = archive_day(dated_at) - UNSHOWN
             sightings.note_days(connection, name, today, since, active=active, dated_at=dated_at)
         offer_store.queue_unjudged_ads(connection, name)
-        connection.execute(_NOTE_DATED, {"domain": name, "checked_at": checked_at})
+        connection.execute(_UPDATE_DATED_AT, {"domain": name, "checked_at": checked_at})
 
     def judge(self, groups: Sequence[Group]) -> bool:
         """Write the moves of pending versions."""
-        room, ids = self._most, dict[Group, list[int]]()
+        capacity, ids = self._limit, dict[Group, list[int]]()
         for group in groups:
-            ids[group] = read_pending_ids(self._connection, self._name, group, room)
-            room -= len(ids[group])
-        if room == self._most:
+            ids[group] = read_pending_ids(self._connection, self._domain_name, group, capacity)
+            capacity -= len(ids[group])
+        if capacity == self._limit:
             return True
-        stored = self._stored()
-        versions, history, judge, topics = self._open(stored, [*chain(*ids.values())])
-        found: list[tuple[Finding, Mapping[str, Any]]] = []
-        for group, own in ids.items():
-            telling = self._telling(group)
-            for one in judge.judge(
-                map(versions.__getitem__, own), is_inferred=not telling["is_news"]
+        loader = self._new_loader()
+        versions, history, detector, topics = self._load_pending(loader, [*chain(*ids.values())])
+        moves: list[tuple[Finding, Mapping[str, Any]]] = []
+        for group, group_ids in ids.items():
+            columns = self._event_columns(group)
+            for dated in detector.judge(
+                map(versions.__getitem__, group_ids), is_inferred=not columns["is_news"]
             ):
-                is_major_offer = history.phrases[one.move.phrase_id].terms and not one.move.is_minor
-                is_told = group.pending == "first" and is_major_offer
-                found.append((one, telling | {"is_news": True} if is_told else telling))
-        revise_findings(self._connection, judge.revise(topics), history.phrases)
-        store_findings(self._connection, found, history.phrases)
-        self._close(stored, history, versions)
-        return room > 0
+                is_major_offer = (
+                    history.phrases[dated.move.phrase_id].terms and not dated.move.is_minor
+                )
+                # From the week before a domain's first check, only major offers are news.
+                is_news = group.pending == "first" and is_major_offer
+                moves.append((dated, columns | {"is_news": True} if is_news else columns))
+        revise_findings(self._connection, detector.revise(topics), history.phrases)
+        store_findings(self._connection, moves, history.phrases)
+        self._mark_evaluated(loader, history, versions)
+        return capacity > 0
 
     def review(self) -> bool:
-        """Write the endings and returns, and settle the changes, of versions that are due."""
-        ids = sightings.read_due_reviews(self._connection, self._name, self._today, self._most)
+        """Revisit stopped or resumed versions: write endings and returns, confirm changes."""
+        ids = sightings.read_due_reviews(
+            self._connection, self._domain_name, self._today, self._limit
+        )
         if not ids:
             return True
-        stored, domain = self._stored(), self._domain
-        versions = stored.read_versions(ids)
-        topics = stored.topics_in(versions.values())
-        history, judge = self._judge_for(stored, [*versions.values()])
+        loader, domain = self._new_loader(), self._domain
+        versions = loader.read_versions(ids)
+        topics = loader.topics_in(versions.values())
+        history, detector = self._build_detector(loader, [*versions.values()])
         news_from = date.max if domain.is_taken_down else self._queued.news_from or date.max
         is_tracked = self._today > domain.tracked_from
-        found = [(one, is_tracked) for one in judge.offers.find_returns(topics)]
-        endings = judge.find_endings(UNSHOWN, topics)
-        self._doubt_endings(endings)
-        found += [(one, one.day >= news_from) for one in endings]
-        revise_findings(self._connection, judge.revise(topics), history.phrases)
-        told = ((one, self.usual | {"is_news": is_news}) for one, is_news in found)
-        store_findings(self._connection, told, history.phrases)
+        moves = [(dated, is_tracked) for dated in detector.offers.find_returns(topics)]
+        endings = detector.find_endings(UNSHOWN, topics)
+        self._downgrade_endings(endings)
+        moves += [(dated, dated.day >= news_from) for dated in endings]
+        revise_findings(self._connection, detector.revise(topics), history.phrases)
+        events = ((dated, self.usual | {"is_news": is_news}) for dated, is_news in moves)
+        store_findings(self._connection, events, history.phrases)
         sightings.mark_reviewed(self._connection, versions, self._today, history)
-        return len(ids) < self._most
+        return len(ids) < self._limit
 
-    def _doubt_endings(self, endings: Sequence[Finding]) -> None:
-        """Call an offer only unseen if a newer text ad, which may show it, has no words."""
+    def _downgrade_endings(self, endings: Sequence[Finding]) -> None:
+        """Downgrade "ended" to "unseen" if a newer, unread text ad may still show the offer."""
         ended = [
-            (one, one.away_since)
-            for one in endings
-            if one.move.kind is MoveKind.OFFER_ENDED and one.away_since
+            (ending, ending.away_since)
+            for ending in endings
+            if ending.move.kind is MoveKind.OFFER_ENDED and ending.away_since
         ]
         if not ended:
             return
         unread_from = read_newest_unread(
-            self._connection, self._name, min(last for _, last in ended) - LAG
+            self._connection, self._domain_name, min(last for _, last in ended) - LAG
         )
         for ending, last in ended:
             if unread_from and unread_from >= last - LAG:
                 ending.move = replace(ending.move, kind=MoveKind.OFFER_UNSEEN)
 
-    def _judge_again(self, ids: Sequence[int]) -> None:
-        """Judge versions as the past, and correct the moves that earlier rules found in them."""
-        connection, stored = self._connection, self._stored()
-        versions, history, judge, topics = self._open(stored, ids)
-        rules_upgrade.inherit_topics(connection, self._rules, stored.named)
+    def _reevaluate(self, ids: Sequence[int]) -> None:
+        """Evaluate versions without making news, correcting the moves of earlier rules."""
+        connection, loader = self._connection, self._new_loader()
+        versions, history, detector, topics = self._load_pending(loader, ids)
+        rules_upgrade.inherit_topics(connection, self._rules, loader.named)
         claims = rules_upgrade.read_claims_near(connection, self._rules, [*versions.values()])
-        found = judge.judge(versions.values(), is_inferred=True)
-        matched = correct_claims(history, found, claims)
-        revised = judge.revise(topics)
-        # A return is only found once its cut is settled.
-        returns = judge.offers.find_returns(topics)
-        taken = {event_id for _, event_id in matched}
-        others = (one for one in claims if one.finding.event_id not in taken)
-        matched += correct_claims(history, returns, others)
-        revised += judge.revise(topics)
-        for finding, event_id in matched:
-            finding.event_id = event_id
-        revise_findings(connection, [*revised, *(one for one, _ in matched)], history.phrases)
-        new = ((one, self.usual) for one in (*found, *returns) if one.event_id is None)
+        moves = detector.judge(versions.values(), is_inferred=True)
+        matched = correct_claims(history, moves, claims)
+        revised = detector.revise(topics)
+        # A return is only found once its cut is confirmed.
+        returns = detector.offers.find_returns(topics)
+        matched_ids = {event_id for _, event_id in matched}
+        unmatched = (claim for claim in claims if claim.finding.event_id not in matched_ids)
+        matched += correct_claims(history, returns, unmatched)
+        revised += detector.revise(topics)
+        for dated, event_id in matched:
+            dated.event_id = event_id
+        revise_findings(connection, [*revised, *(dated for dated, _ in matched)], history.phrases)
+        new = ((dated, self.usual) for dated in (*moves, *returns) if dated.event_id is None)
         store_findings(connection, new, history.phrases)
-        self._close(stored, history, versions)
+        self._mark_evaluated(loader, history, versions)
 
-    def _stored(self) -> StoredHistory:
-        return StoredHistory(self._connection, self._name, self._today)
+    def _new_loader(self) -> StoredHistory:
+        return StoredHistory(self._connection, self._domain_name, self._today)
 
-    def _open(
-        self, stored: StoredHistory, ids: Sequence[int]
+    def _load_pending(
+        self, loader: StoredHistory, ids: Sequence[int]
     ) -> tuple[dict[int, Version], History, Judge, set[int]]:
-        """Return pending versions, a history and a judge for them, and the topics they concern."""
-        versions = stored.name(stored.read_versions(ids))
-        replaced = stored.read_ads({one.ad for one in versions.values() if one.is_edit})
+        """Return pending versions by ID, their history, a detector and the affected topics."""
+        versions = loader.name(loader.read_versions(ids))
+        replaced = loader.read_ads({version.ad for version in versions.values() if version.is_edit})
         concerned = [*versions.values(), *replaced.values()]
-        history, judge = self._judge_for(stored, concerned)
-        return versions, history, judge, stored.topics_in(concerned)
+        history, detector = self._build_detector(loader, concerned)
+        return versions, history, detector, loader.topics_in(concerned)
 
-    def _judge_for(
-        self, stored: StoredHistory, concerned: Sequence[Version]
+    def _build_detector(
+        self, loader: StoredHistory, concerned: Sequence[Version]
     ) -> tuple[History, Judge]:
-        history, found = stored.around(concerned)
-        return history, Judge(history, found, self._domain.tracked_from - PAST)
+        history, moves = loader.around(concerned)
+        return history, Judge(history, moves, self._domain.tracked_from - PAST)
 
-    def _close(
-        self, stored: StoredHistory, history: History, versions: Mapping[int, Version]
+    def _mark_evaluated(
+        self, loader: StoredHistory, history: History, versions: Mapping[int, Version]
     ) -> None:
-        stored.note_first_day(history)
-        sightings.mark_judged(self._connection, self._name, history, versions)
+        loader.note_first_day(history)
+        sightings.mark_judged(self._connection, self._domain_name, history, versions)
 
-    def _telling(self, group: Group) -> dict[str, Any]:
-        """Return the columns that say how the moves of a group are told."""
-        own = self.usual | {"fetch": group.fetch_id, "is_news": group.pending not in INFERRED}
+    def _event_columns(self, group: Group) -> dict[str, Any]:
+        """Return the column values for a group's events, including whether they are news."""
+        columns = self.usual | {"fetch": group.fetch_id, "is_news": group.pending not in INFERRED}
+        # An earlier release may have reported these ads, so backdate their events.
         if group.pending == "inherited":
-            own["known_at"] = group.found_at or self._domain.now
-            own["position"] = self._connection.scalar(_POSITION_THEN, own)
-        return own
+            columns["known_at"] = group.found_at or self._domain.now
+            columns["position"] = self._connection.scalar(_SELECT_POSITION_AT, columns)
+        return columns

@@ -1,7 +1,8 @@
-"""The rows of `offer_runs`, worked out from the days of an offer's ads and from its moves.
+"""Compute the rows of `offer_runs` for `offer_store`, from an offer's ads and moves.
 
-`phrases.runs` decides where a run begins and ends. A row adds what SQL needs to select, count and
-rank the offers of any period.
+A *run* is a period in which an offer was shown (see `phrases.runs`). Its row adds what SQL needs to
+select, count and rank the offers of any period. A *move* is a launch, change or ending of the
+offer, ranked by its *reach* (size times fraction of ads). `topic` is the offer's ID.
 """
 
 from collections import Counter, defaultdict
@@ -26,11 +27,11 @@ _DAY = timedelta(days=1)
 
 
 class AdDays(NamedTuple):
-    """So many ads began to show an offer on one day. The run is that of the one shown longest."""
+    """The ads that began to show an offer on one day. `run` lasts until the last one stops."""
 
     run: Run
     is_shown: bool
-    """Whether any still shows the offer. The run then lasts until the domain's last check."""
+    """Whether any ad still shows the offer. `run` then ends when the ads were last fetched."""
     ads: int
 
 
@@ -41,11 +42,12 @@ class OfferMove(NamedTuple):
     day: date
     move: Move
     away_since: date | None = None
+    """For an ending, the last day on which the offer was shown."""
     is_doubted: bool = False
-    """Whether the new amount rests on one picture, which may be misread."""
+    """Whether the new amount comes from one picture, which OCR may have misread."""
     ads: int = 0
     read_ads: int | None = None
-    """How many of the domain's active ads were read, unless all were."""
+    """How many of the domain's active ads had their text read; None if all did."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,10 +59,10 @@ class _RankedMove:
 
 
 @dataclass(frozen=True, slots=True)
-class _Row:
+class _RunRow:
     first_day: date
     last_day: date | None
-    """None while an ad shows the offer, so that a check without news changes no row."""
+    """None while an ad shows the offer, so that an uneventful update changes no row."""
     ends_on: date | None
     """The first day on which the offer no longer runs."""
     changed_on: date | None
@@ -84,72 +86,77 @@ class _Row:
 
 def rows_of_offer(
     topic: int, ads: Sequence[AdDays], stops: Mapping[date, int], moves: Sequence[OfferMove]
-) -> Iterator[_Row]:
+) -> Iterator[_RunRow]:
     """Yield a row for each run of one advertiser's offer. `stops` counts ads by last day."""
-    runs = join_runs(one.run for one in ads)
+    runs = join_runs(cohort.run for cohort in ads)
     starts = [date.min, *(run.first_day for run in runs[1:]), date.max]
-    moves = sorted(moves, key=lambda one: (one.day, _reach(one), one.id))
+    moves = sorted(moves, key=lambda event: (event.day, _reach(event), event.id))
     for run, start, end in zip(runs, starts, starts[1:], strict=False):
-        yield _row(
+        yield _build_row(
             topic,
             run,
-            [one for one in ads if start <= one.run.first_day < end],
-            [one for one in moves if start <= (one.away_since or one.day) < end],
+            [cohort for cohort in ads if start <= cohort.run.first_day < end],
+            [event for event in moves if start <= (event.away_since or event.day) < end],
             stopped=Counter({day + _DAY: n for day, n in stops.items() if start <= day < end}),
         )
 
 
-def _row(
+def _build_row(
     topic: int,
     run: Run,
     ads: Sequence[AdDays],
     moves: Sequence[OfferMove],
     *,
     stopped: Counter[date],
-) -> _Row:
-    is_shown = any(one.is_shown for one in ads)
-    began = [one for one in moves if one.move.topic == topic and _begins_offer(one)]
-    since = max([run.last_day - LINGERING, *(one.day for one in began)])
-    away = (one for one in moves if one.move.old_topic == topic and one.move.kind in REPLACING)
-    changes = [one.day for one in away if one.day >= since]
-    replaced_on = None if is_shown else min(changes, default=None)
-    recent = (day for day in changes if is_shown and day > run.last_day - LAG)
+) -> _RunRow:
+    """Build one run's row. `stopped` counts ads by their first day without the offer."""
+    is_shown = any(cohort.is_shown for cohort in ads)
+    arrivals = [event for event in moves if event.move.topic == topic and _begins_offer(event)]
+    since = max([run.last_day - LINGERING, *(event.day for event in arrivals)])
+    replacements = (
+        event for event in moves if event.move.old_topic == topic and event.move.kind in REPLACING
+    )
+    change_days = [event.day for event in replacements if event.day >= since]
+    replaced_on = None if is_shown else min(change_days, default=None)
+    recent = (day for day in change_days if is_shown and day > run.last_day - LAG)
     ends_on = min(run.ends_on, max(replaced_on or date.max, run.last_day + _DAY))
-    started = Counter({one.run.first_day: one.ads for one in ads})
+    started = Counter({cohort.run.first_day: cohort.ads for cohort in ads})
     days = sorted({*started, *stopped})
-    return _Row(
+    return _RunRow(
         first_day=run.first_day,
         last_day=None if is_shown else run.last_day,
         ends_on=None if is_shown else ends_on,
         changed_on=max(recent, default=None),
         is_replaced=replaced_on is not None,
-        is_doubted=bool(began) and began[-1].is_doubted,
+        is_doubted=bool(arrivals) and arrivals[-1].is_doubted,
         days=days,
         started=list(accumulate(started[day] for day in days)),
         stopped=list(accumulate(stopped[day] for day in days)),
         last_ads=started.total() - stopped.total(),
-        move_days=[one.day for one in began],
-        moves=list(_ranked(began)),
-        ending=next(_ranked([one for one in moves if one.away_since == run.last_day]), None),
+        move_days=[event.day for event in arrivals],
+        moves=list(_rank_moves(arrivals)),
+        ending=next(
+            _rank_moves([event for event in moves if event.away_since == run.last_day]), None
+        ),
     )
 
 
 def _begins_offer(event: OfferMove) -> bool:
-    is_more_of_it = event.move.kind is MoveKind.OFFER_SPREAD or event.move.is_further_subject
-    return not (event.away_since or is_more_of_it)
+    is_extension = event.move.kind is MoveKind.OFFER_SPREAD or event.move.is_further_subject
+    return not (event.away_since or is_extension)
 
 
 def _reach(event: OfferMove) -> float:
     return weigh_move(event.move, event.ads, event.read_ads)
 
 
-def _ranked(events: Sequence[OfferMove]) -> Iterator[_RankedMove]:
-    """Yield each move with the reach of the same move in all wordings of its week."""
-    daily = defaultdict[tuple[int | None, date], float](float)
-    for one in events:
-        daily[one.move.old_topic, one.day] += _reach(one)
-    near = [_DAY * days for days in range(-RECENT.days, RECENT.days + 1)]
+def _rank_moves(events: Sequence[OfferMove]) -> Iterator[_RankedMove]:
+    """Score each move with the total reach of moves from the same old offer within a week."""
+    daily_reach = defaultdict[tuple[int | None, date], float](float)
+    for event in events:
+        daily_reach[event.move.old_topic, event.day] += _reach(event)
+    shifts = [_DAY * days for days in range(-RECENT.days, RECENT.days + 1)]
     for event_id, day, move, *_ in events:
-        reach = sum(daily.get((move.old_topic, day + shift), 0) for shift in near)
+        reach = sum(daily_reach.get((move.old_topic, day + shift), 0) for shift in shifts)
         is_change = move.kind in REPLACING or move.kind is MoveKind.PERHAPS_CHANGED
         yield _RankedMove(event_id, reach, is_change, move.is_minor or reach < LEAST_REACH)

@@ -1,8 +1,10 @@
-"""Keep the tables of offers up to date with the versions of ads and with the moves.
+"""Maintain the tables that list a domain's offers, such as "20% off", and when they ran.
 
-Triggers put an ad into `offer_queue` when one of its versions or moves changes. The ad's rows of
-`offer_ads` are then written again, and so are the `offer_runs` of its offers. Neither table holds
-words, verdicts or takedowns: `reports.offers` adds those when it reads.
+`offer_ads` has the days on which each ad showed an offer; `offer_runs` merges those over all ads.
+An offer is identified by its advertiser (`payer` in the SQL) and its `topic` ID. Triggers put an ad
+into `offer_queue` when its text versions or events change, and `store_offers` rewrites its rows.
+
+Neither table has ad text, advertiser verdicts or takedowns: `reports.offers` adds those on reading.
 """
 
 from collections import defaultdict
@@ -21,11 +23,11 @@ from ppcfetch.tracking.phrases.postgres.offer_runs import AdDays, OfferMove, row
 from ppcfetch.tracking.phrases.postgres.phrase_store import allow_time, read_phrases
 from ppcfetch.tracking.phrases.runs import Run
 
-_MOVES = msgspec.json.Decoder(Move)
+_MOVE_DECODER = msgspec.json.Decoder(Move)
 _Offer = tuple[str, int]
 """An advertiser and a topic."""
 
-_TAKE = text("""
+_DEQUEUE_ADS = text("""
 DELETE FROM offer_queue WHERE ctid = ANY(ARRAY(
     SELECT ctid FROM offer_queue WHERE domain = :domain LIMIT :most
 ))
@@ -39,7 +41,7 @@ WHERE domain = :domain AND pending IS NOT NULL AND offer_topics <> '{}'
 ON CONFLICT DO NOTHING
 """)
 
-_NOTE_ALL_READ = text("""
+_UPDATE_ALL_READ_ON = text("""
 UPDATE phrase_rules SET all_read_on = :today
 WHERE domain = :domain AND all_read_on IS DISTINCT FROM :today
 """)
@@ -57,8 +59,9 @@ DELETE FROM offer_ads WHERE ctid = ANY(ARRAY(
 RETURNING advertiser_id, topic
 """)
 
-# Versions of one ad share a row unless the gap between them may be the end of a run.
-_ADD_ADS = text(f"""
+# Inserts one row per ad, offer and period; `last_day` is 'infinity' while the ad shows the offer.
+# An ad's versions share a row unless they are over a week apart, which may end a run.
+_INSERT_ADS = text(f"""
 WITH shown AS (
     SELECT payer, creative, version.id, topic, phrase_id, first_day, last_day, longest_pause,
         replaced_on IS NULL AND last_day > :stopped_by AS is_shown,
@@ -98,8 +101,8 @@ ON CONFLICT DO NOTHING
 RETURNING advertiser_id, topic
 """)
 
-# An offer may stand in thousands of ads, which are counted by their first and by their last day.
-_STARTS = text("""
+# An offer may be in thousands of ads, so these two queries group the ads by first and by last day.
+_COUNT_STARTS = text("""
 SELECT payer, number, phrase_id, last_day = 'infinity', ads, greatest(first_day, '0001-01-01'),
     coalesce(nullif(last_day, 'infinity'), greatest(first_day, :today)), pause
 FROM unnest(CAST(:advertisers AS text[]), CAST(:topics AS integer[])) AS asked (payer, number)
@@ -111,7 +114,7 @@ CROSS JOIN LATERAL (
 ) alike
 """)
 
-_STOPS = text("""
+_COUNT_STOPS = text("""
 SELECT payer, number, last_day, ads
 FROM unnest(CAST(:advertisers AS text[]), CAST(:topics AS integer[])) AS asked (payer, number)
 CROSS JOIN LATERAL (
@@ -121,8 +124,9 @@ CROSS JOIN LATERAL (
 ) alike
 """)
 
-# An event is also doubted if only its old amount rests on one picture.
-_MOVES_OF_OFFERS = text(f"""
+# One row per offer and event that leads to or from it. `is_doubted` (possible OCR error) is
+# recomputed, because the event's flag is also set if only the old amount came from one picture.
+_SELECT_MOVES = text(f"""
 SELECT payer, number, id, day, away_since, ads, read_ads, CAST(move AS text) AS move,
     move ->> 'kind' = '{MoveKind.PERHAPS_CHANGED}' OR is_doubted AND (
         SELECT count(picture) = count(*) AND count(DISTINCT picture) = 1 FROM (
@@ -152,7 +156,7 @@ DELETE FROM offer_runs WHERE ctid = ANY(ARRAY(
 ))
 """)
 
-_ADD_RUNS = text("""
+_INSERT_RUNS = text("""
 INSERT INTO offer_runs (
     domain, advertiser_id, topic, first_day, last_day, ends_on, is_replaced, is_doubted, is_offer,
     benefit, cost, unit, days, started, stopped, move_days, moves, ending, changed_on, last_ads
@@ -164,7 +168,9 @@ SELECT :domain, advertiser_id, topic, coalesce(nullif(first_day, '0001-01-01'), 
 FROM jsonb_populate_recordset(NULL::offer_runs, CAST(:rows AS jsonb))
 """)
 
-_NOTE_STEADY = text("""
+# Sets `steady_from`: the day since which a run has been its topic's only run, with the same ads and
+# no further event. It is 'infinity' for every other run.
+_UPDATE_STEADY_FROM = text("""
 WITH runs AS MATERIALIZED (
     SELECT own.* FROM unnest(CAST(:topics AS integer[])) AS number
     CROSS JOIN LATERAL (
@@ -188,74 +194,79 @@ WHERE ctid = ANY(ARRAY(SELECT place FROM runs))
 
 
 def store_offers(connection: Connection, domain: str, today: date, most: int) -> bool:
-    """Store the offers of at most so many queued ads; return whether no ad is left.
+    """Rewrite the offers of up to `most` queued ads; return whether the queue is drained.
 
-    `today` is the day of the domain's last check. Its row of `event_queue` must be locked.
+    `today` is the day when the domain was last fetched. Its row of `event_queue` must be locked.
     """
-    queued = connection.execute(_TAKE, {"domain": domain, "most": most}).all()
+    queued = connection.execute(_DEQUEUE_ADS, {"domain": domain, "most": most}).all()
     if not queued:
         return True
     advertisers, creatives = map(list, zip(*queued, strict=True))
     ads = {"domain": domain, "advertisers": advertisers, "creatives": creatives}
     before = connection.execute(_DELETE_ADS, ads).all()
-    after = connection.execute(_ADD_ADS, {**ads, "stopped_by": today - LAG}).all()
+    after = connection.execute(_INSERT_ADS, {**ads, "stopped_by": today - LAG}).all()
     if offers := {(row.advertiser_id, row.topic) for row in (*before, *after)}:
         _store_runs(connection, domain, today, sorted(offers))
     return len(queued) < most
 
 
 def queue_unjudged_ads(connection: Connection, domain: str) -> None:
-    """Queue the ads that wait to be judged. Nothing else notes that a check found them stopped."""
+    """Queue the ads that still await evaluation, since nothing else notices when they stop."""
     connection.execute(_QUEUE_PENDING, {"domain": domain})
 
 
 def note_all_read(connection: Connection, domain: str, today: date) -> None:
-    """Let the runs that were over by a check count as ended: no unread ad can continue them."""
-    connection.execute(_NOTE_ALL_READ, {"domain": domain, "today": today})
+    """Record that all ads are read, so that runs which were over by `today` count as ended."""
+    connection.execute(_UPDATE_ALL_READ_ON, {"domain": domain, "today": today})
 
 
 def _store_runs(
     connection: Connection, domain: str, today: date, offers: Collection[_Offer]
 ) -> None:
     advertisers, topics = map(list, zip(*offers, strict=True))
-    values = {"domain": domain, "today": today, "advertisers": advertisers, "topics": topics}
+    parameters = {"domain": domain, "today": today, "advertisers": advertisers, "topics": topics}
     allow_time(connection, len(offers))
     days, phrase_ids = defaultdict[_Offer, list[AdDays]](list), {}
-    for payer, topic, phrase_id, is_shown, ads, *run in connection.execute(_STARTS, values):
-        days[payer, topic].append(AdDays(Run(*run), is_shown, ads))
-        phrase_ids[payer, topic] = phrase_id
+    for advertiser, topic, phrase_id, is_shown, ads, *run in connection.execute(
+        _COUNT_STARTS, parameters
+    ):
+        days[advertiser, topic].append(AdDays(Run(*run), is_shown, ads))
+        phrase_ids[advertiser, topic] = phrase_id
     stops = defaultdict[_Offer, dict[date, int]](dict)
-    for payer, topic, last_day, ads in connection.execute(_STOPS, values):
-        stops[payer, topic][last_day] = ads
+    for advertiser, topic, last_day, ads in connection.execute(_COUNT_STOPS, parameters):
+        stops[advertiser, topic][last_day] = ads
     phrases = read_phrases(connection, domain, set(phrase_ids.values()))
-    moves = _read_moves(connection, values)
+    moves = _read_moves(connection, parameters)
     rows = [
-        {"advertiser_id": payer, "topic": topic, "is_offer": phrase.is_offer}
+        {"advertiser_id": advertiser, "topic": topic, "is_offer": phrase.is_offer}
         | _benefit_columns(phrase.terms)
         | msgspec.to_builtins(row)
-        for (payer, topic), own in days.items()
+        for (advertiser, topic), ad_days in days.items()
         # New rules delete the old phrases, while some ads may still wait in the queue.
-        if (phrase := phrases.get(phrase_ids[payer, topic]))
-        for row in rows_of_offer(topic, own, stops[payer, topic], moves.get((payer, topic), ()))
+        if (phrase := phrases.get(phrase_ids[advertiser, topic]))
+        for row in rows_of_offer(
+            topic, ad_days, stops[advertiser, topic], moves.get((advertiser, topic), ())
+        )
     ]
-    connection.execute(_DELETE_RUNS, values)
-    connection.execute(_ADD_RUNS, {"domain": domain, "rows": msgspec.json.encode(rows).decode()})
-    connection.execute(_NOTE_STEADY, {"domain": domain, "topics": list(set(topics))})
+    connection.execute(_DELETE_RUNS, parameters)
+    connection.execute(_INSERT_RUNS, {"domain": domain, "rows": msgspec.json.encode(rows).decode()})
+    connection.execute(_UPDATE_STEADY_FROM, {"domain": domain, "topics": list(set(topics))})
 
 
 def _benefit_columns(terms: Terms | None) -> dict[str, Any]:
     benefit, value, unit, _written = measure_terms(terms)
+    # Negate discounts and trial lengths, so that a lower cost is always the better offer.
     cost = -value if value and benefit is not Benefit.PRICE else value
     return {"benefit": benefit, "cost": cost, "unit": unit}
 
 
 def _read_moves(
-    connection: Connection, values: Mapping[str, Any]
+    connection: Connection, parameters: Mapping[str, Any]
 ) -> Mapping[_Offer, Sequence[OfferMove]]:
-    found = defaultdict(list)
-    for row in connection.execute(_MOVES_OF_OFFERS, values):
-        move = _MOVES.decode(row.move)
-        found[row.payer, row.number].append(
+    moves_by_offer = defaultdict(list)
+    for row in connection.execute(_SELECT_MOVES, parameters):
+        move = _MOVE_DECODER.decode(row.move)
+        moves_by_offer[row.payer, row.number].append(
             OfferMove(row.id, row.day, move, row.away_since, row.is_doubted, row.ads, row.read_ads)
         )
-    return found
+    return moves_by_offer

@@ -1,8 +1,9 @@
-"""Whether the older ads of a domain have been read, so that its wordings can be compared.
+"""Test whether enough of a domain's older ads have been read to call any ad text new.
 
-A wording is new only once the older active ads have been read: until then, any of them may say the
-same. Of a large domain they never all are, so there it is enough that the most have been read that
-are read unasked, and the news says so.
+An ad's text is *read* (downloaded or OCRed) some time after a *check* has listed the ad. Until the
+older active ads are read, any of them may have the same text. Large domains are only read up to the
+preview limit (`PPCFETCH_PREVIEWS`). There, 90% of the limit suffices, and the news says that not
+all ads were read.
 """
 
 from collections.abc import Mapping, Sequence
@@ -19,19 +20,20 @@ from ppcfetch.catalogue.wordings import SameAds
 from ppcfetch.days import ACTIVE, archive_day, start_of
 
 EVER = datetime(9000, 1, 1, tzinfo=UTC)
-"""Later than any ad."""
+"""A time later than any ad's dates."""
 
-_TEXT = FORMAT_CODES[AdFormat.TEXT]
+_TEXT_AD = FORMAT_CODES[AdFormat.TEXT]
 
-_ANY_CHECK = 2**63 - 1
+_MAX_FETCH_ID = 2**63 - 1
 
-_ACTIVE_ADS = text("""
+_COUNT_ACTIVE_ADS = text("""
 SELECT CAST(coalesce(sum(ended), 0) AS bigint) FROM ad_days
 WHERE domain = :domain AND advertiser_id = '' AND day >= :first_day
 """)
 
-# Nothing waits for words that will not come: those of a failed preview, or of a deleted picture.
-_READY = text(f"""
+# One row per domain whose older ads are read. `unasked.most` is the preview limit. Ads whose text
+# will never arrive (a failed preview, a deleted picture) count as read.
+_SELECT_READY_DOMAINS = text(f"""
 SELECT asked.domain, CASE WHEN asked.active > unasked.most THEN unasked.most END AS read_ads
 FROM unnest(
     CAST(:domains AS text[]), CAST(:bases AS bigint[]), CAST(:starts AS timestamptz[]),
@@ -57,7 +59,7 @@ WHERE CASE WHEN asked.active > unasked.most THEN EXISTS (
                     AND creative_id = old.creative_id AND (
                         wording IS NOT NULL
                         OR state <> 'waiting'
-                            AND (NOT to_transcribe OR picture IS NULL OR old.format <> {_TEXT})
+                            AND (NOT to_transcribe OR picture IS NULL OR old.format <> {_TEXT_AD})
                     )
                 OFFSET 0
             )
@@ -67,9 +69,9 @@ WHERE CASE WHEN asked.active > unasked.most THEN EXISTS (
 ) IS NULL END
 """)
 
-_NEWEST_UNREAD = text(f"""
+_SELECT_NEWEST_UNREAD = text(f"""
 SELECT first_shown FROM ads
-WHERE format = {_TEXT} AND domain = :domain AND first_shown >= :since AND NOT EXISTS (
+WHERE format = {_TEXT_AD} AND domain = :domain AND first_shown >= :since AND NOT EXISTS (
     SELECT FROM ad_content
     WHERE domain = ads.domain AND advertiser_id = ads.advertiser_id
         AND creative_id = ads.creative_id AND wording IS NOT NULL
@@ -78,10 +80,10 @@ WHERE format = {_TEXT} AND domain = :domain AND first_shown >= :since AND NOT EX
 ORDER BY first_shown DESC NULLS LAST LIMIT 1
 """)
 
-# A picture is going to be read again if a later version of the reader has read another one, or if
-# it has no words and was not tried with a model that has read one of the new ads.
-# The recursion steps through the index from one way in which pictures were tried to the next.
-_IS_REREADING = text("""
+# Whether OCR will retry any picture: because a newer OCR version has read another picture, or
+# because it has no text and was not tried with a model that has read one of the new ads.
+# The recursion skips through the index, visiting each distinct kind of attempt once.
+_SELECT_IS_REREADING = text("""
 WITH RECURSIVE tries (version, is_read, is_wordless, models) AS (
     SELECT -1, false, false, CAST('{}' AS text[])
     UNION ALL
@@ -108,49 +110,52 @@ SELECT EXISTS (
 
 @dataclass(frozen=True, slots=True)
 class NewAds:
-    """The new ads of a domain, and what tells the older ones from them."""
+    """A domain's new ads, with the cut-offs that define its older ads."""
 
     domain: str
     ads: Sequence[StoredAd]
     base: int
-    """The check that knew the older ones."""
+    """Ads found by the check with this ID, or an earlier one, are older."""
     start: datetime
-    """Those first shown earlier are older too."""
+    """Ads first shown before this time are older too."""
     quiet: datetime
-    """Those last shown then or later are active."""
+    """Ads last shown at or after this time are active."""
     active: int
+    """The number of active ads."""
 
     def question(self, same: SameAds, after: datetime | None = None) -> Question:
-        """Return the question for older ads with a wording."""
+        """Build the query for older ads with the same text as `same`."""
         return Question(same.ads[0], self.start, self.base, after)
 
 
 def read_all_older(connection: Connection, domain: str, checked_at: datetime) -> NewAds:
-    """Return a domain as of its last check, with no new ads: all its active ads count as older."""
+    """Return cut-offs by which all ads that were active at `checked_at` count as older."""
     first_day = archive_day(checked_at) - ACTIVE + timedelta(days=1)
-    active = connection.execute(_ACTIVE_ADS, {"domain": domain, "first_day": first_day})
-    return NewAds(domain, (), _ANY_CHECK, EVER, start_of(first_day), active.scalar_one())
+    active = connection.execute(_COUNT_ACTIVE_ADS, {"domain": domain, "first_day": first_day})
+    return NewAds(domain, (), _MAX_FETCH_ID, EVER, start_of(first_day), active.scalar_one())
 
 
 def read_ready(connection: Connection, asked: Sequence[NewAds]) -> Mapping[str, int | None]:
-    """Return the domains whose older ads have been read, each with how many if not all."""
-    values = {
-        "domains": [one.domain for one in asked],
-        "bases": [one.base for one in asked],
-        "starts": [one.start for one in asked],
-        "quiet": [one.quiet for one in asked],
-        "active": [one.active for one in asked],
+    """Map each domain whose older ads are read to the preview limit, or None if all are read."""
+    parameters = {
+        "domains": [new_ads.domain for new_ads in asked],
+        "bases": [new_ads.base for new_ads in asked],
+        "starts": [new_ads.start for new_ads in asked],
+        "quiet": [new_ads.quiet for new_ads in asked],
+        "active": [new_ads.active for new_ads in asked],
         "formats": sorted(FORMATS),
     }
-    return {row.domain: row.read_ads for row in connection.execute(_READY, values)}
+    return {
+        row.domain: row.read_ads for row in connection.execute(_SELECT_READY_DOMAINS, parameters)
+    }
 
 
 def read_newest_unread(connection: Connection, domain: str, since: date) -> date | None:
-    """Return the first day of the newest text ad without words, if one has begun since a day."""
-    began = connection.scalar(_NEWEST_UNREAD, {"domain": domain, "since": start_of(since)})
+    """Return the first day of the newest unread text ad, or None if none began since `since`."""
+    began = connection.scalar(_SELECT_NEWEST_UNREAD, {"domain": domain, "since": start_of(since)})
     return archive_day(began) if began else None
 
 
 def awaits_rereading(connection: Connection, domain: str, models: Sequence[str]) -> bool:
-    """Return whether older pictures may be read again, given the models that read new ones."""
-    return bool(connection.scalar(_IS_REREADING, {"domain": domain, "models": list(models)}))
+    """Return whether OCR may retry older pictures, given the `models` that read the new ads."""
+    return bool(connection.scalar(_SELECT_IS_REREADING, {"domain": domain, "models": list(models)}))

@@ -1,14 +1,15 @@
-"""Which versions of a domain's ads can be judged, and in which order.
+"""Select which ad versions are ready to be evaluated for *moves*, such as price cuts.
 
-The versions that a check has found are judged once the older active ads have been read, since any
-of those may say the same. Nothing waits for a picture that was pruned unread.
+A *version* is an ad's text over a range of days, and a *check* is one update of a domain's ads. A
+check's versions wait until the older active ads have been read, since any of those may have the
+same text. Pictures that were pruned unread are not waited for.
 
-Until a version is judged, its column `pending` says how its moves are told:
-- `news`: a check has seen the ad begin or change.
+Until a version is evaluated, its column `pending` says how to report its moves:
+- `news`: a check saw the ad begin or change.
 - `first`: the ad began in the week before the domain's first check. Only major offers are news.
-- `past`: the moves are inferred from the dates of ads, and are no news.
-- `inherited`: a release before 0.5 may have told the ad, so its moves take the position of then.
-- `corrected`: its picture was read better, which makes no move.
+- `past`: the moves are inferred from the ads' dates, and are not news.
+- `inherited`: a release before 0.5 may have reported the ad, so its moves are backdated.
+- `corrected`: better OCR has corrected the text, which is not a move.
 """
 
 from collections.abc import Iterator, Sequence
@@ -23,13 +24,14 @@ from ppcfetch.days import archive_day, archive_day_sql
 from ppcfetch.tracking.phrases.postgres.older_ads import NewAds, awaits_rereading, read_ready
 
 REREADING = timedelta(days=7)
-"""How long words wait for pictures to be read again. The transcriber may have stopped."""
-_PAST_WAITS = timedelta(days=1)
-"""How long the past waits for the domain's other ads to be read."""
+"""How long versions wait for OCR to retry older pictures, in case the OCR worker has stopped."""
+_PAST_TIMEOUT = timedelta(days=1)
+"""How long `past` and `first` versions wait for the domain's other ads to be read."""
 INFERRED = frozenset({"past", "first"})
 """The values of `pending` whose moves no check has seen."""
 
-_PENDING = text("""
+# One row per `pending` value and check. `base` is the previous check, which ended at `compared`.
+_SELECT_PENDING_GROUPS = text("""
 SELECT waiting.*, own.finished_at AS found_at, base.id AS base, base.finished_at AS compared
 FROM (
     SELECT pending, fetch_id, min(recorded_at) AS recorded_at FROM ad_versions
@@ -43,7 +45,7 @@ LEFT JOIN LATERAL (
 ORDER BY pending = 'past' DESC, fetch_id, pending
 """)
 
-_MODELS = text("""
+_SELECT_OCR_MODELS = text("""
 SELECT DISTINCT split_part(read_by, '/', 1) FROM ad_versions
 CROSS JOIN LATERAL (
     SELECT read_by FROM ad_content
@@ -54,7 +56,7 @@ CROSS JOIN LATERAL (
 WHERE domain = :domain AND pending = 'news' AND fetch_id = :fetch
 """)
 
-# Ads of a check that has not ended are not older than any version.
+# Ignores the ads of an unfinished check, which cannot be older than any pending version.
 _HAS_UNRECORDED = text("""
 SELECT EXISTS (
     SELECT FROM wording_queue queued
@@ -69,7 +71,7 @@ SELECT EXISTS (
 )
 """)
 
-_IDS = text(f"""
+_SELECT_VERSION_IDS = text(f"""
 SELECT id FROM ad_versions
 CROSS JOIN LATERAL (
     SELECT coalesce(edited_on, {archive_day_sql("first_shown")}, '-infinity') AS day FROM ads
@@ -84,7 +86,7 @@ ORDER BY day, id LIMIT :most
 
 
 class Group(NamedTuple):
-    """Pending versions whose moves are told alike."""
+    """Pending versions whose moves are reported in the same way."""
 
     pending: str
     fetch_id: int
@@ -93,12 +95,12 @@ class Group(NamedTuple):
     news_check: int | None = None
     news_day: date | None = None
     is_later: bool = False
-    """Whether they are that part of the past which a check after `news_check` has found, and which
-    began on `news_day` or later. That part is not older than waiting news, and comes after it."""
+    """Selects the `past` versions found after check `news_check` that began on or after `news_day`.
+    They are not older than the pending news, so they are evaluated after it."""
 
 
 class Readiness(NamedTuple):
-    """What can be judged now."""
+    """The groups of versions that can be evaluated now."""
 
     groups: Sequence[Group]
     is_all: bool
@@ -108,71 +110,73 @@ class Readiness(NamedTuple):
 
 
 def read_readiness(connection: Connection, every: NewAds, domain: Row[Any]) -> Readiness:
-    """Return the groups of a domain's versions that can be judged, in their order."""
-    values = {"domain": every.domain}
+    """Return the groups that are ready, in order. `every` covers all the domain's active ads."""
+    parameters = {"domain": every.domain}
     all_read = read_ready(connection, [every])
-    pending = connection.execute(_PENDING, values).all()
-    ready = list(_ready_among(connection, pending, every, domain, is_all_read=bool(all_read)))
-    # Asked last, so that no words that count as read are missing from the versions.
+    pending = connection.execute(_SELECT_PENDING_GROUPS, parameters).all()
+    ready = list(_ready_groups(connection, pending, every, domain, is_all_read=bool(all_read)))
+    # Query this last, so that all text that was counted as read is also stored as versions.
     if not (ready or all_read) or has_unrecorded(connection, every.domain):
         return Readiness((), is_all=False)
     is_all = bool(all_read) and len(ready) == len(pending)
-    return Readiness(list(_in_order(ready, pending)), is_all, all_read.get(every.domain))
+    return Readiness(list(_order_groups(ready, pending)), is_all, all_read.get(every.domain))
 
 
 def has_unrecorded(connection: Connection, domain: str) -> bool:
-    """Return whether words of a domain's checked ads still wait to be stored as versions."""
+    """Return whether the text of any checked ad still waits to be stored as a version."""
     return bool(connection.scalar(_HAS_UNRECORDED, {"domain": domain}))
 
 
 def read_pending_ids(connection: Connection, domain: str, group: Group, most: int) -> list[int]:
-    """Return the IDs of a group's versions, at most so many, the earliest first."""
+    """Return up to `most` version IDs of a group, the earliest first."""
     only_check = None if group.pending in {"past", "corrected"} else group.fetch_id
-    values = group._asdict() | {"domain": domain, "only_check": only_check, "most": most}
-    return list(connection.scalars(_IDS, values))
+    parameters = group._asdict() | {"domain": domain, "only_check": only_check, "most": most}
+    return list(connection.scalars(_SELECT_VERSION_IDS, parameters))
 
 
-def _ready_among(
+def _ready_groups(
     connection: Connection,
     pending: Sequence[Row[Any]],
-    every: NewAds,
+    active_ads: NewAds,
     domain: Row[Any],
     *,
     is_all_read: bool,
 ) -> Iterator[Row[Any]]:
-    """Yield the groups of versions that can be judged: the past first, then check by check."""
+    """Yield the ready rows: inferred ones first, then each check until one has to wait."""
     checks = []
-    for check in (one for one in pending if one.pending not in INFERRED):
-        older = every
+    for check in (row for row in pending if row.pending not in INFERRED):
+        older = active_ads
         if check.base and check.found_at:
-            older = replace(every, base=check.base, start=_new_from(check))
+            older = replace(active_ads, base=check.base, start=_new_ad_cutoff(check))
         if not (is_all_read or read_ready(connection, [older])):
             break
         if check.pending == "news" and (check.found_at or domain.now) > domain.now - REREADING:
-            models = connection.scalars(_MODELS, {"domain": every.domain, "fetch": check.fetch_id})
-            if awaits_rereading(connection, every.domain, models.all()):
+            models = connection.scalars(
+                _SELECT_OCR_MODELS, {"domain": active_ads.domain, "fetch": check.fetch_id}
+            )
+            if awaits_rereading(connection, active_ads.domain, models.all()):
                 break
         checks.append(check)
-    past = [one for one in pending if one.pending in INFERRED]
-    if checks or is_all_read or any(one.recorded_at <= domain.now - _PAST_WAITS for one in past):
+    past = [row for row in pending if row.pending in INFERRED]
+    if checks or is_all_read or any(row.recorded_at <= domain.now - _PAST_TIMEOUT for row in past):
         yield from past
     yield from checks
 
 
-def _in_order(ready: Sequence[Row[Any]], pending: Sequence[Row[Any]]) -> Iterator[Group]:
-    """Yield the past as one group, then the others, and then the past that is later than those."""
-    news = [one for one in pending if one.pending not in INFERRED and one.base and one.found_at]
-    past = [Group("past", one.fetch_id) for one in ready if one.pending == "past"][:1]
+def _order_groups(ready: Sequence[Row[Any]], pending: Sequence[Row[Any]]) -> Iterator[Group]:
+    """Yield `past` versions as one group, then the other groups, then later `past` versions."""
+    news = [row for row in pending if row.pending not in INFERRED and row.base and row.found_at]
+    past = [Group("past", row.fetch_id) for row in ready if row.pending == "past"][:1]
     if past and news:
-        day = archive_day(_new_from(news[0]))
+        day = archive_day(_new_ad_cutoff(news[0]))
         past = [past[0]._replace(news_check=news[0].fetch_id, news_day=day)]
     yield from past
     yield from (
-        Group(one.pending, one.fetch_id, one.found_at) for one in ready if one.pending != "past"
+        Group(row.pending, row.fetch_id, row.found_at) for row in ready if row.pending != "past"
     )
     if past and news and len(ready) == len(pending):
         yield past[0]._replace(is_later=True)
 
 
-def _new_from(check: Row[Any]) -> datetime:
+def _new_ad_cutoff(check: Row[Any]) -> datetime:
     return new_from(min(check.compared, check.found_at))  # The clock may have been set back.

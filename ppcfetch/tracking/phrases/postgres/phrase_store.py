@@ -1,4 +1,9 @@
-"""The tables `phrases` and `ad_versions`: store the words of ads as versions, and read them."""
+"""Store and load ad text in the tables `phrases`, `phrase_keys` and `ad_versions`.
+
+A *phrase* is a headline part, sentence or title, stored once with search keys that find similar
+phrases. A *version* lists the phrases that one ad showed for a range of days. `wording_queue` calls
+`record_words` when text arrives; the versions stay `pending` until evaluated for changed offers.
+"""
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -18,13 +23,13 @@ from ppcfetch.tracking.phrases.phrase import HIDDEN, Phrase, search_keys
 from ppcfetch.tracking.phrases.phrasebook import COMPARED, Phrasebook
 from ppcfetch.tracking.phrases.splitting import Piece, Place, split_ad
 
-_TERMS = msgspec.json.Decoder(Terms)
-_FIELDS = (
+_TERMS_DECODER = msgspec.json.Decoder(Terms)
+_PHRASE_FIELDS = (
     *("id", "topic", "advertiser_id", "text", "place", "is_exact", "terms", "is_variant"),
     *("former_topics", "language"),
 )
 
-_BY_KEY = planned_once("""
+_SELECT_PHRASES = planned_once("""
 SELECT asked.domain, found.*
 FROM unnest(CAST(:domains AS text[]), CAST(:ids AS integer[])) AS asked (domain, number)
 CROSS JOIN LATERAL (
@@ -34,13 +39,13 @@ CROSS JOIN LATERAL (
 ) found
 """)
 
-_IDS = text("SELECT id FROM phrases WHERE domain = :domain ORDER BY id")
+_SELECT_IDS = text("SELECT id FROM phrases WHERE domain = :domain ORDER BY id")
 
-_LAST_ID = text("""
+_SELECT_LAST_ID = text("""
 SELECT coalesce((SELECT id FROM phrases WHERE domain = :domain ORDER BY id DESC LIMIT 1), 0)
 """)
 
-_SEARCH = text("""
+_SEARCH_BY_KEYS = text("""
 SELECT DISTINCT phrase_id FROM unnest(CAST(:keys AS integer[])) AS asked (key)
 CROSS JOIN LATERAL (
     SELECT phrase_id FROM phrase_keys WHERE domain = :domain AND key = asked.key
@@ -55,14 +60,15 @@ ON CONFLICT DO NOTHING
 """)
 
 # Hiding a name changes the text of stored phrases, and so their search keys.
-_WITH_HIDDEN_NAMES = text(f"""
+_SELECT_REDACTED = text(f"""
 SELECT id FROM phrases
 WHERE domain = :domain AND strpos(text, '{HIDDEN}') > 0
     AND id >= (SELECT first_phrase_id FROM phrase_rules WHERE domain = :domain)
 ORDER BY id DESC LIMIT 1000
 """)
 
-_WORDS = text("""
+# One row per requested ad that has text, with its current version if there is one.
+_SELECT_AD_TEXTS = text("""
 SELECT said.*, current.id AS version_id, current.picture AS version_picture,
     current.phrase_ids
 FROM unnest(CAST(:advertisers AS text[]), CAST(:creatives AS text[]))
@@ -97,11 +103,11 @@ SELECT :domain, advertiser_id, creative_id, fetch_id, edited_on, replaced_on, pe
 FROM jsonb_populate_recordset(NULL::ad_versions, CAST(:rows AS jsonb))
 """)
 
-_REPLACE = text("""
+_MARK_REPLACED = text("""
 UPDATE ad_versions SET replaced_on = :day, shown_until = NULL, review_on = :day WHERE id = :id
 """)
 
-_CORRECT = text("""
+_CORRECT_VERSION = text("""
 WITH unseen AS (DELETE FROM sightings WHERE version_id = :id)
 UPDATE ad_versions SET phrase_ids = CAST(:phrase_ids AS integer[]), named_ids = '{}',
     offer_topics = CAST(:offer_topics AS integer[]),
@@ -111,14 +117,14 @@ UPDATE ad_versions SET phrase_ids = CAST(:phrase_ids AS integer[]), named_ids = 
 WHERE id = :id
 """)
 
-_ALLOW_TIME = text("""
+_EXTEND_IDLE_TIMEOUT = text("""
 SELECT set_config(name, CAST(CAST(setting AS bigint) + 50 * :versions AS text), true)
 FROM pg_settings WHERE name = 'idle_in_transaction_session_timeout' AND setting <> '0'
 """)
 
 
 class Telling(NamedTuple):
-    """With which check the moves of a version are told, and the value of its column `pending`."""
+    """How to report a version's changes: the fetch to credit, and the value of `pending`."""
 
     fetch_id: int
     pending: str
@@ -126,13 +132,13 @@ class Telling(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class NewWords:
-    """An ad whose words have arrived or changed."""
+    """An ad whose text has arrived or changed. `if_first` applies if it has no version yet."""
 
     advertiser_id: str
     creative_id: str
     if_first: Telling
     if_edit: Telling | None
-    """None if other words only correct the current version, as a better reading does."""
+    """Applies otherwise. None if new text only corrects the current version, as better OCR does."""
     seen_on: date
     """The day of the check that saw the words."""
 
@@ -144,33 +150,40 @@ class _Preview(NamedTuple):
 
 
 def record_words(connection: Connection, domain: str, ads: Sequence[NewWords]) -> None:
-    """Store what some ads say now as their current versions. The domain must be locked."""
-    by_key = {(one.advertiser_id, one.creative_id): one for one in ads}
+    """Store each ad's present text as its current version. The domain must be locked."""
+    by_key = {(ad.advertiser_id, ad.creative_id): ad for ad in ads}
     keys = {"advertisers": [key[0] for key in by_key], "creatives": [key[1] for key in by_key]}
-    rows = connection.execute(_WORDS, {"domain": domain, **keys}).all()
-    read = [(row, by_key[row.advertiser_id, row.creative_id], list(_previews(row))) for row in rows]
+    rows = connection.execute(_SELECT_AD_TEXTS, {"domain": domain, **keys}).all()
+    parsed = [
+        (row, by_key[row.advertiser_id, row.creative_id], list(_previews(row))) for row in rows
+    ]
     allow_time(connection, len(rows))
     book = open_phrasebook(connection, domain)
-    found = book.read(
-        (ad.advertiser_id, piece) for _, ad, own in read for one in own for piece in one.pieces
+    by_piece = book.read(
+        (ad.advertiser_id, piece)
+        for _, ad, previews in parsed
+        for preview in previews
+        for piece in preview.pieces
     )
     store_phrases(connection, domain, book.added)
     versions = []
-    for row, ad, previews in read:
+    for row, ad, previews in parsed:
         edited_on = ad.seen_on if row.version_id else None
-        telling = ad.if_edit if row.version_id else ad.if_first
+        reporting = ad.if_edit if row.version_id else ad.if_first
         for preview in previews:
-            phrases = [one for piece in preview.pieces for one in found[ad.advertiser_id, piece]]
-            said = phrase_columns(phrases)
-            if telling is None or (row.version_id and _is_same_preview(row, said)):
-                if said["phrase_ids"] != row.phrase_ids:
+            phrases = [
+                phrase for piece in preview.pieces for phrase in by_piece[ad.advertiser_id, piece]
+            ]
+            columns = phrase_columns(phrases)
+            if reporting is None or (row.version_id and _is_same_preview(row, columns)):
+                if columns["phrase_ids"] != row.phrase_ids:
                     correct_versions(connection, {row.version_id: phrases}, "corrected")
                 break
             if row.version_id:
-                connection.execute(_REPLACE, {"id": row.version_id, "day": ad.seen_on})
+                connection.execute(_MARK_REPLACED, {"id": row.version_id, "day": ad.seen_on})
             versions.append(
-                {"advertiser_id": ad.advertiser_id, "creative_id": ad.creative_id, **said}
-                | telling._asdict()
+                {"advertiser_id": ad.advertiser_id, "creative_id": ad.creative_id, **columns}
+                | reporting._asdict()
                 | {"edited_on": edited_on, "replaced_on": preview.until}
                 | {"picture": None if preview.picture is None else f"\\x{preview.picture.hex()}"}
             )
@@ -179,85 +192,87 @@ def record_words(connection: Connection, domain: str, ads: Sequence[NewWords]) -
 
 
 def allow_time(connection: Connection, versions: int) -> None:
-    """Let the transaction be idle while the rules work on so many versions, some ms for each."""
-    connection.execute(_ALLOW_TIME, {"versions": versions})
+    """Extend the transaction's idle timeout by 50 ms for each version to be processed."""
+    connection.execute(_EXTEND_IDLE_TIMEOUT, {"versions": versions})
 
 
 def correct_versions(
     connection: Connection, phrases: Mapping[int, Sequence[Phrase]], pending: str
 ) -> None:
-    """Give versions other phrases, by their IDs. Those that were judged become `pending`."""
-    rows = [{"id": key, "pending": pending, **phrase_columns(own)} for key, own in phrases.items()]
+    """Replace the phrases of versions, by version ID. Evaluated ones get the state `pending`."""
+    rows = [{"id": key, "pending": pending, **phrase_columns(new)} for key, new in phrases.items()]
     if rows:
-        connection.execute(_CORRECT, rows)
+        connection.execute(_CORRECT_VERSION, rows)
 
 
 def open_phrasebook(connection: Connection, domain: str) -> Phrasebook:
     """Return a phrasebook that loads a domain's phrases as it needs them."""
-    values = {"domain": domain}
-    hidden = read_phrases(connection, domain, connection.scalars(_WITH_HIDDEN_NAMES, values).all())
-    search = partial(_search, connection, domain, set(hidden))
-    return Phrasebook(hidden.values(), search, connection.scalar(_LAST_ID, values))
+    parameters = {"domain": domain}
+    hidden = read_phrases(
+        connection, domain, connection.scalars(_SELECT_REDACTED, parameters).all()
+    )
+    search = partial(_search_unloaded, connection, domain, set(hidden))
+    return Phrasebook(hidden.values(), search, connection.scalar(_SELECT_LAST_ID, parameters))
 
 
 def store_phrases(connection: Connection, domain: str, phrases: Sequence[Phrase]) -> None:
     """Store new phrases with their search keys."""
     rows = (
-        {field: getattr(one, field) for field in _FIELDS}
-        | {"domain": domain, "name_id": one.name.id if one.name else None}
-        for one in phrases
+        {field: getattr(phrase, field) for field in _PHRASE_FIELDS}
+        | {"domain": domain, "name_id": phrase.name.id if phrase.name else None}
+        for phrase in phrases
     )
     _insert(connection, _ADD_PHRASES, domain, rows)
-    if keys := [(_checksum(key), one.id) for one in phrases for key in search_keys(one)]:
-        columns = {"keys": [key for key, _ in keys], "ids": [number for _, number in keys]}
+    if keys := [(_checksum(key), phrase.id) for phrase in phrases for key in search_keys(phrase)]:
+        columns = {"keys": [key for key, _ in keys], "ids": [phrase_id for _, phrase_id in keys]}
         connection.execute(_ADD_KEYS, {"domain": domain, **columns})
 
 
 def search_phrases(
     connection: Connection, domain: str, keys: Collection[str], most: int
 ) -> Sequence[int]:
-    """Return the IDs of the latest phrases with some search keys, at most so many for each key."""
-    values = {"domain": domain, "keys": list(map(_checksum, keys)), "most": most}
-    return connection.scalars(_SEARCH, values).all() if keys else ()
+    """Return the IDs of the latest phrases with any of the search keys, up to `most` per key."""
+    parameters = {"domain": domain, "keys": list(map(_checksum, keys)), "most": most}
+    return connection.scalars(_SEARCH_BY_KEYS, parameters).all() if keys else ()
 
 
 def read_phrases(
     connection: Connection, domain: str, ids: Iterable[int] | None = None
 ) -> Mapping[int, Phrase]:
     """Return some or all phrases of a domain by their IDs."""
-    wanted = connection.scalars(_IDS, {"domain": domain}) if ids is None else ids
-    found = read_phrases_by_key(connection, [(domain, one) for one in wanted])
-    return {number: phrase for (_, number), phrase in found.items()}
+    phrase_ids = connection.scalars(_SELECT_IDS, {"domain": domain}) if ids is None else ids
+    phrases = read_phrases_by_key(connection, [(domain, phrase_id) for phrase_id in phrase_ids])
+    return {phrase_id: phrase for (_, phrase_id), phrase in phrases.items()}
 
 
 def read_phrases_by_key(
     connection: Connection, keys: Collection[tuple[str, int]]
 ) -> Mapping[tuple[str, int], Phrase]:
-    """Return some phrases, each asked for by its domain and its ID."""
-    values = {"domains": [key[0] for key in keys], "ids": [key[1] for key in keys]}
-    rows = connection.execute(_BY_KEY, values).all() if keys else ()
-    wanted = {(row.domain, row.name_id) for row in rows if row.name_id}
-    names = read_phrases_by_key(connection, wanted) if wanted else {}
-    return {(row[0], row[1]): _phrase(row, names) for row in rows}
+    """Return phrases by (domain, ID), each with the context that is quoted with it."""
+    parameters = {"domains": [key[0] for key in keys], "ids": [key[1] for key in keys]}
+    rows = connection.execute(_SELECT_PHRASES, parameters).all() if keys else ()
+    name_keys = {(row.domain, row.name_id) for row in rows if row.name_id}
+    names = read_phrases_by_key(connection, name_keys) if name_keys else {}
+    return {(row[0], row[1]): _phrase_from_row(row, names) for row in rows}
 
 
 def phrase_columns(phrases: Iterable[Phrase]) -> dict[str, list[int]]:
     """Return the columns of a version that name its phrases and its offers."""
-    every = list(phrases)
-    offers = {one.topic: one.id for one in reversed(every) if one.terms}
+    all_phrases = list(phrases)
+    offers = {phrase.topic: phrase.id for phrase in reversed(all_phrases) if phrase.terms}
     return {
-        "phrase_ids": [one.id for one in every],
+        "phrase_ids": [phrase.id for phrase in all_phrases],
         "offer_topics": list(offers),
         "offer_phrase_ids": list(offers.values()),
     }
 
 
-def _search(
+def _search_unloaded(
     connection: Connection, domain: str, loaded: set[int], keys: Collection[str]
 ) -> Iterable[Phrase]:
-    wanted = set(search_phrases(connection, domain, keys, COMPARED)) - loaded
-    loaded |= wanted
-    return read_phrases(connection, domain, wanted).values()
+    missing = set(search_phrases(connection, domain, keys, COMPARED)) - loaded
+    loaded |= missing
+    return read_phrases(connection, domain, missing).values()
 
 
 def _checksum(key: str) -> int:
@@ -266,40 +281,40 @@ def _checksum(key: str) -> int:
 
 def _previews(row: Row[Any]) -> Iterator[_Preview]:
     """Yield an ad's present words and, if it has no version yet, its earlier words before them."""
-    for said in () if row.version_id else row.earlier:
-        if said.get("headline"):
-            is_exact = said.get("words_from") == Source.SCRIPT
-            texts = said["headline"], said.get("description"), said.get("sitelinks") or ()
-            picture = None if is_exact else f"{row.creative_id} {said['until']}".encode()
-            until = archive_day(datetime.fromisoformat(said["until"]))
+    for earlier in () if row.version_id else row.earlier:
+        if earlier.get("headline"):
+            is_exact = earlier.get("words_from") == Source.SCRIPT
+            texts = earlier["headline"], earlier.get("description"), earlier.get("sitelinks") or ()
+            picture = None if is_exact else f"{row.creative_id} {earlier['until']}".encode()
+            until = archive_day(datetime.fromisoformat(earlier["until"]))
             yield _Preview(split_ad(*texts, is_exact=is_exact), picture, until)
     is_exact = row.source == Source.SCRIPT
     pieces = split_ad(row.headline, row.description, row.sitelinks, is_exact=is_exact)
     yield _Preview(pieces, None if is_exact else row.picture or b"")
 
 
-def _is_same_preview(row: Row[Any], said: Mapping[str, list[int]]) -> bool:
+def _is_same_preview(row: Row[Any], columns: Mapping[str, list[int]]) -> bool:
     """Return whether an ad still has the preview of its current version."""
     if row.source == Source.SCRIPT:
-        return row.version_picture is None and said["phrase_ids"] == row.phrase_ids
+        return row.version_picture is None and columns["phrase_ids"] == row.phrase_ids
     return bool(row.version_picture == row.picture)
 
 
 def _insert(
     connection: Connection, statement: TextClause, domain: str, rows: Iterable[object]
 ) -> None:
-    if every := list(rows):
+    if row_list := list(rows):
         connection.execute(
-            statement, {"domain": domain, "rows": msgspec.json.encode(every).decode()}
+            statement, {"domain": domain, "rows": msgspec.json.encode(row_list).decode()}
         )
 
 
-def _phrase(row: Sequence[Any], names: Mapping[tuple[str, int], Phrase]) -> Phrase:
-    domain, number, topic, advertiser_id, words, place, is_exact, terms, *others = row
+def _phrase_from_row(row: Sequence[Any], names: Mapping[tuple[str, int], Phrase]) -> Phrase:
+    domain, phrase_id, topic, advertiser_id, words, place, is_exact, terms, *others = row
     is_variant, language, name_id, former_topics = others
     return Phrase(
-        *(number, topic, advertiser_id, words, Place(place), is_exact),
-        terms=_TERMS.decode(terms) if terms else None,
+        *(phrase_id, topic, advertiser_id, words, Place(place), is_exact),
+        terms=_TERMS_DECODER.decode(terms) if terms else None,
         is_variant=is_variant,
         name=names.get((domain, name_id)),
         former_topics=tuple(former_topics),

@@ -1,11 +1,13 @@
-"""Read a domain's phrases again when the rules have changed, in bounded steps and without news.
+"""Reprocess a domain's ad text after the detection rules change, in batches and without news.
 
-1. The texts of its versions become new phrases, and the versions pending.
-2. They are judged as the past. A move that was stored for the same words corrects that event in
-   place, so the event is still owed if it was owed, and is not sent again.
-3. Every other stored move is kept if it still holds, and is withdrawn otherwise.
+1. Each *version* (an ad's text over a range of days) is parsed into new phrases.
+2. The versions are evaluated again for *moves*, such as price cuts. A move that matches a *claim*
+   (a move stored by earlier rules) updates that event in place, so no notification is lost or
+   repeated.
+3. Every other claim is kept if it is still valid, and withdrawn otherwise.
 
-Until then the domain's new words wait, and so do notifications that would report its old moves.
+Meanwhile the domain's new text waits, as do notifications of its old moves. `state` is its row of
+`phrase_rules`; phrase IDs below `state.first_phrase_id` belong to earlier rules.
 """
 
 from collections import defaultdict
@@ -39,12 +41,12 @@ from ppcfetch.tracking.phrases.splitting import Piece
 REVISION = 7
 """Raise this with every change to `prices` or `phrases` that should reach stored phrases."""
 
-_VERSIONS_OF_AN_AD = 400
-"""A stored move is looked for in so many versions of its ads, the latest."""
+_MAX_VERSIONS_PER_AD = 400
+"""A claim is verified against this many of the latest versions of each of its ads."""
 
-_STATE = text("SELECT * FROM phrase_rules WHERE domain = :domain")
+_SELECT_STATE = text("SELECT * FROM phrase_rules WHERE domain = :domain")
 
-_BEGIN = text("""
+_BEGIN_UPGRADE = text("""
 WITH unkeyed AS (DELETE FROM phrase_keys WHERE domain = :domain),
     unsighted AS (DELETE FROM sightings WHERE domain = :domain)
 INSERT INTO phrase_rules (domain, rules, first_phrase_id, next_version_id, is_upgrading)
@@ -68,18 +70,18 @@ UPDATE phrase_rules SET is_upgrading = true
 WHERE domain IN (SELECT domain FROM outdated) AND NOT is_upgrading
 """)
 
-_OLD_VERSIONS = text("""
+_SELECT_OLD_VERSIONS = text("""
 SELECT id, advertiser_id, phrase_ids, picture IS NULL AS is_exact FROM ad_versions
 WHERE domain = :domain AND id + 0 >= :next ORDER BY id + 0 LIMIT :most
 """)
 
-_NOTE_PROGRESS = text("UPDATE phrase_rules SET next_version_id = :next WHERE domain = :domain")
+_SAVE_PROGRESS = text("UPDATE phrase_rules SET next_version_id = :next WHERE domain = :domain")
 
-_UNCORRECT = text("""
+_MARK_CORRECTED_AS_PAST = text("""
 UPDATE ad_versions SET pending = 'past' WHERE domain = :domain AND pending = 'corrected'
 """)
 
-_FORMER_TOPICS = text("""
+_SELECT_FORMER_TOPICS = text("""
 SELECT advertiser_id, text, array_agg(DISTINCT known) FROM phrases
 CROSS JOIN unnest(former_topics || topic || ARRAY(
     SELECT CAST(move ->> 'family' AS integer) FROM events
@@ -90,11 +92,12 @@ WHERE domain = :domain AND id < :first_phrase_id AND text = ANY(CAST(:texts AS t
 GROUP BY advertiser_id, text
 """)
 
-_NOTE_TOPICS = text("""
+_SAVE_FORMER_TOPICS = text("""
 UPDATE phrases SET former_topics = CAST(:topics AS integer[]) WHERE domain = :domain AND id = :id
 """)
 
-_CLAIMS = text("""
+# One row per event from earlier rules, followed by the texts of its new and old phrase.
+_SELECT_CLAIMS = text("""
 SELECT CAST(move AS text), day, advertiser_id, ads, creative_ids, old_creative_id, is_doubted,
     away_since, id,
     (
@@ -112,12 +115,13 @@ ORDER BY day, id LIMIT :most
 """)
 
 # Setting `move` makes the domain's cached pages stale.
-_WITHDRAW = text("""
+_WITHDRAW_EVENTS = text("""
 UPDATE events SET is_withdrawn = true, is_superseded = true, move = move
 WHERE id = ANY(CAST(:ids AS bigint[]))
 """)
 
-_END = text("""
+# Also deletes the old phrases, except those that withdrawn events still quote.
+_FINISH_UPGRADE = text("""
 WITH ended AS (UPDATE phrase_rules SET is_upgrading = false WHERE domain = :domain), quoted AS (
     SELECT CAST(move ->> field AS integer) AS id
     FROM events, unnest(ARRAY['phrase_id', 'old_phrase_id']) AS field
@@ -131,16 +135,16 @@ DELETE FROM phrases WHERE domain = :domain AND id = ANY(ARRAY(
 
 
 @cache
-def _rules() -> int:
-    """Return the version of the rules. It also changes with the words of any language."""
+def _rules_checksum() -> int:
+    """Return a checksum of `REVISION` and the vocabulary of all languages."""
     return crc32(f"{REVISION} {fingerprint()}".encode())
 
 
 def queue_outdated(engine: Engine) -> None:
-    """Queue the domains whose phrases other rules have read. Raises: DatabaseUnavailable."""
+    """Queue the domains that were processed with other rules. Raises: DatabaseUnavailable."""
     with translated(), engine.begin() as connection:
         if not why_outdated(connection):
-            connection.execute(_QUEUE_OUTDATED, {"rules": _rules()})
+            connection.execute(_QUEUE_OUTDATED, {"rules": _rules_checksum()})
 
 
 def read_rules(connection: Connection, domain: str) -> Row[Any]:
@@ -148,83 +152,95 @@ def read_rules(connection: Connection, domain: str) -> Row[Any]:
 
     The domain's row of `event_queue` must be locked.
     """
-    state = connection.execute(_STATE, {"domain": domain}).one_or_none()
-    if state is None or state.rules != _rules():
-        return connection.execute(_BEGIN, {"domain": domain, "rules": _rules()}).one()
+    state = connection.execute(_SELECT_STATE, {"domain": domain}).one_or_none()
+    if state is None or state.rules != _rules_checksum():
+        return connection.execute(
+            _BEGIN_UPGRADE, {"domain": domain, "rules": _rules_checksum()}
+        ).one()
     return state
 
 
 def read_again(connection: Connection, state: Row[Any], most: int) -> bool:
-    """Give at most so many versions new phrases; return whether all have them now."""
+    """Parse up to `most` versions into new phrases; return whether all versions are done."""
     domain = state.domain
-    values = {"domain": domain, "next": state.next_version_id, "most": most}
-    rows = connection.execute(_OLD_VERSIONS, values).all()
-    old = read_phrases(connection, domain, {one for row in rows for one in row.phrase_ids})
+    parameters = {"domain": domain, "next": state.next_version_id, "most": most}
+    rows = connection.execute(_SELECT_OLD_VERSIONS, parameters).all()
+    old = read_phrases(connection, domain, {key for row in rows for key in row.phrase_ids})
     pieces = {}
     for row in rows:
-        phrases = [old[one] for one in row.phrase_ids]
-        context = ". ".join(one.text for one in phrases)
-        own = (Piece(one.text, one.place, row.is_exact, context) for one in phrases)
-        pieces[row.id] = [(row.advertiser_id, piece) for piece in own]
+        phrases = [old[phrase_id] for phrase_id in row.phrase_ids]
+        context = ". ".join(phrase.text for phrase in phrases)
+        parts = (Piece(phrase.text, phrase.place, row.is_exact, context) for phrase in phrases)
+        pieces[row.id] = [(row.advertiser_id, piece) for piece in parts]
     allow_time(connection, len(rows))
     book = open_phrasebook(connection, domain)
-    found = book.read(piece for own in pieces.values() for piece in own)
+    by_piece = book.read(piece for parts in pieces.values() for piece in parts)
     store_phrases(connection, domain, book.added)
     inherit_topics(connection, state, book.added)
-    new = {key: [one for piece in own for one in found[piece]] for key, own in pieces.items()}
+    new = {
+        key: [phrase for piece in parts for phrase in by_piece[piece]]
+        for key, parts in pieces.items()
+    }
     correct_versions(connection, new, "past")
-    connection.execute(_UNCORRECT, values)
+    connection.execute(_MARK_CORRECTED_AS_PAST, parameters)
     is_done = len(rows) < most
-    connection.execute(_NOTE_PROGRESS, values | {"next": None if is_done else rows[-1].id + 1})
+    connection.execute(_SAVE_PROGRESS, parameters | {"next": None if is_done else rows[-1].id + 1})
     return is_done
 
 
 def inherit_topics(connection: Connection, state: Row[Any], new: Sequence[Phrase]) -> None:
-    """Give new phrases the topics that their texts had under earlier rules."""
-    values = {"domain": state.domain, "first_phrase_id": state.first_phrase_id}
-    rows = connection.execute(_FORMER_TOPICS, values | {"texts": [one.text for one in new]})
-    former = {(payer, words): topics for payer, words, topics in rows}
-    found = [(one.id, former.get((one.advertiser_id, one.text))) for one in new]
-    if changed := [{**values, "id": key, "topics": topics} for key, topics in found if topics]:
-        connection.execute(_NOTE_TOPICS, changed)
+    """Record on new phrases the topic (group) IDs that their texts had under earlier rules."""
+    parameters = {"domain": state.domain, "first_phrase_id": state.first_phrase_id}
+    rows = connection.execute(
+        _SELECT_FORMER_TOPICS, parameters | {"texts": [phrase.text for phrase in new]}
+    )
+    former = {(advertiser, words): topics for advertiser, words, topics in rows}
+    pairs = [(phrase.id, former.get((phrase.advertiser_id, phrase.text))) for phrase in new]
+    if changed := [{**parameters, "id": key, "topics": topics} for key, topics in pairs if topics]:
+        connection.execute(_SAVE_FORMER_TOPICS, changed)
 
 
 def read_claims_near(
     connection: Connection, state: Row[Any], versions: Sequence[Version]
 ) -> list[Claim]:
-    """Return the moves of earlier rules that the moves of some versions may correct."""
-    days = [one.first_day for one in versions]
-    return _read_claims(connection, state, min(days) - RECENT, max(days) + RECENT, most=None)
+    """Return the claims dated within a week of the period in which the versions began."""
+    days = [version.first_day for version in versions]
+    return _read_claims(connection, state, min(days) - RECENT, max(days) + RECENT, limit=None)
 
 
 def settle_claims(connection: Connection, state: Row[Any], today: date, most: int) -> bool:
-    """Keep or withdraw at most so many uncorrected moves; return whether the upgrade has ended."""
-    claims = _read_claims(connection, state, date.min, date.max, most=most)
-    stored, by_ad = StoredHistory(connection, state.domain, today), defaultdict(list)
+    """Keep or withdraw up to `most` remaining claims; return whether the upgrade is done."""
+    claims = _read_claims(connection, state, date.min, date.max, limit=most)
+    loader, by_ad = StoredHistory(connection, state.domain, today), defaultdict(list)
     ads = {ad for claim in claims for ad in _ads_of(claim)}
-    for version in stored.read_ads(ads, _VERSIONS_OF_AN_AD).values():
+    for version in loader.read_ads(ads, _MAX_VERSIONS_PER_AD).values():
         by_ad[version.ad].append(version)
-    history, found = stored.around([one for own in by_ad.values() for one in own])
-    judge = Judge(history, found, date.min)
-    review, held = ClaimReview(judge, history, found), {}
+    history, moves = loader.around([version for group in by_ad.values() for version in group])
+    detector = Judge(history, moves, date.min)
+    review, upheld = ClaimReview(detector, history, moves), {}
     for claim in claims:
-        versions = [one for ad in _ads_of(claim) for one in by_ad[ad]]
-        held[claim.finding.event_id] = review.uphold(claim, versions)
-    revise_findings(connection, filter(None, held.values()), history.phrases)
-    connection.execute(_WITHDRAW, {"ids": [key for key, one in held.items() if one is None]})
+        versions = [version for ad in _ads_of(claim) for version in by_ad[ad]]
+        upheld[claim.finding.event_id] = review.uphold(claim, versions)
+    revise_findings(connection, filter(None, upheld.values()), history.phrases)
+    connection.execute(
+        _WITHDRAW_EVENTS, {"ids": [key for key, move in upheld.items() if move is None]}
+    )
     if len(claims) < most:
-        connection.execute(_END, state._asdict())
+        connection.execute(_FINISH_UPGRADE, state._asdict())
     return len(claims) < most
 
 
 def _ads_of(claim: Claim) -> set[tuple[str, str]]:
     stored = claim.finding
     creatives = (*stored.creative_ids, stored.old_creative_id)
-    return {(stored.advertiser_id, one) for one in creatives if one}
+    return {(stored.advertiser_id, creative) for creative in creatives if creative}
 
 
 def _read_claims(
-    connection: Connection, state: Row[Any], first: date, last: date, *, most: int | None
+    connection: Connection, state: Row[Any], first: date, last: date, *, limit: int | None
 ) -> list[Claim]:
-    values = state._asdict() | {"first_day": first, "last_day": last, "most": most}
-    return [Claim(finding_from(row[:-2]), *row[-2:]) for row in connection.execute(_CLAIMS, values)]
+    parameters = state._asdict() | {"first_day": first, "last_day": last, "most": limit}
+    return [
+        Claim(finding_from(row[:-2]), *row[-2:])
+        for row in connection.execute(_SELECT_CLAIMS, parameters)
+    ]

@@ -1,7 +1,9 @@
-"""The table `sightings`, and the days until which the versions of a domain's ads were shown.
+"""Record which phrases each ad version shows, and until when, for detecting changed offers.
 
-A version is *reviewed* when it stops or resumes, and when its phrases may then have been replaced
-or have ended. Only the topics of such versions are looked at after a check.
+A *version* is an ad's text over a range of days. The table `sightings` indexes versions by *topic*,
+the ID shared by equivalent phrases. A version is due for *review* when it stops or resumes, and
+again when its phrases may count as replaced or ended. After a *check* (an update of the domain's
+ads), `moves` re-examines only the topics of such versions.
 """
 
 from collections.abc import Mapping
@@ -18,11 +20,13 @@ from ppcfetch.tracking.phrases.launches import day_of_end
 from ppcfetch.tracking.phrases.postgres.older_ads import EVER
 from ppcfetch.tracking.phrases.postgres.phrase_store import phrase_columns
 
-_MANY_ADS = 50_000
-"""Of a domain with more active ads, few are read, so it is quicker to go through its versions."""
+_LARGE_DOMAIN_ADS = 50_000
+"""With more active ads than this, few have versions, so scanning the versions is quicker."""
 _DAY = timedelta(days=1)
 
-_CHANGED_DAYS = text(f"""
+# One row per evaluated version whose stored dates are stale. `began` and `stopped` are the ad's
+# first and last day, and `until` is the version's last day. The last two are NULL while it runs.
+_SELECT_CHANGED_DATES = text(f"""
 WITH moved AS (
     SELECT stopped.* FROM unnest(CAST(:formats AS smallint[])) AS asked (format)
     CROSS JOIN LATERAL (
@@ -63,8 +67,8 @@ CROSS JOIN LATERAL (
 WHERE pending IS NULL AND (stopped, until) IS DISTINCT FROM (ad_stopped_on, shown_until)
 """)
 
-# With the first two days, lists need not look up the ads that have stopped, which in time are most.
-_NOTE_DAYS = text("""
+# Copying the ad's dates saves lists from looking up stopped ads, which in time are the majority.
+_UPDATE_DATES = text("""
 WITH sighted AS (UPDATE sightings SET shown_until = :until WHERE version_id = :id)
 UPDATE ad_versions SET ad_began_on = :began, ad_stopped_on = :stopped, shown_until = :until,
     review_on = CASE WHEN shown_until IS DISTINCT FROM :until THEN :today ELSE review_on END,
@@ -73,25 +77,25 @@ UPDATE ad_versions SET ad_began_on = :began, ad_stopped_on = :stopped, shown_unt
 WHERE id = :id
 """)
 
-_MARK_JUDGED = text("""
+_MARK_EVALUATED = text("""
 UPDATE ad_versions SET pending = NULL, review_on = :review_on,
     named_ids = CAST(:named_ids AS integer[]), offer_topics = CAST(:offer_topics AS integer[]),
     offer_phrase_ids = CAST(:offer_phrase_ids AS integer[])
 WHERE id = :id
 """)
 
-_ADD = text("""
+_INSERT_SIGHTINGS = text("""
 INSERT INTO sightings (domain, version_id, topic, advertiser_id)
 SELECT :domain, version_id, topic, advertiser_id
 FROM jsonb_populate_recordset(NULL::sightings, CAST(:rows AS jsonb))
 """)
 
-_TO_REVIEW = text("""
+_SELECT_DUE_REVIEWS = text("""
 SELECT id FROM ad_versions WHERE domain = :domain AND review_on <= :today AND pending IS NULL
 ORDER BY review_on LIMIT :most
 """)
 
-_REVIEWED = text("UPDATE ad_versions SET review_on = :review_on WHERE id = :id")
+_SET_NEXT_REVIEW = text("UPDATE ad_versions SET review_on = :review_on WHERE id = :id")
 
 
 def note_days(
@@ -103,14 +107,14 @@ def note_days(
     active: int = 0,
     dated_at: datetime | None = None,
 ) -> None:
-    """Store until when the versions that were just judged or replaced were shown.
+    """Update the last day shown of the versions that were just evaluated or replaced.
 
-    With `since`, also those of all ads that were shown from that day on. `active` counts those ads.
-    With `dated_at`, the check for which this was last done, running ads count only if they resumed.
+    With `since`, also cover all ads shown from that day on; `active` is the number of active ads.
+    With `dated_at`, the time of the last check so processed, skip running ads unless they resumed.
     """
     running_from = start_of(today - LAG + _DAY) if dated_at else EVER
-    is_every_version = since is not None and active > _MANY_ADS
-    values = {
+    is_every_version = since is not None and active > _LARGE_DOMAIN_ADS
+    parameters = {
         "domain": domain,
         "formats": [] if since is None or is_every_version else sorted(FORMATS),
         "since": start_of(since or today),
@@ -121,9 +125,9 @@ def note_days(
         "stopped_by": today - LAG,
         "ended_before": today - UNSHOWN,
     }
-    if changed := connection.execute(_CHANGED_DAYS, values).mappings().all():
+    if changed := connection.execute(_SELECT_CHANGED_DATES, parameters).mappings().all():
         days = {"today": today, "checked_before": dated_at and archive_day(dated_at)}
-        connection.execute(_NOTE_DAYS, [{**days, **row} for row in changed])
+        connection.execute(_UPDATE_DATES, [{**days, **row} for row in changed])
 
 
 def mark_judged(
@@ -131,29 +135,31 @@ def mark_judged(
 ) -> None:
     """Store the quoted offers and the sightings of versions, which are then no longer pending."""
     rows, sightings = [], list[Mapping[str, object]]()
-    for key, version in versions.items():
+    for version_id, version in versions.items():
         topics = history.topics_in(version)
         has_stopped = not version.is_current or version.last_day <= history.today - LAG
         rows.append(
-            {"id": key, "named_ids": list(version.named_ids)}
+            {"id": version_id, "named_ids": list(version.named_ids)}
             | {"review_on": history.today if has_stopped else None}
             | phrase_columns(reversed(list(topics.values())))
         )
         sightings += (
-            {"version_id": key, "topic": topic, "advertiser_id": version.advertiser_id}
+            {"version_id": version_id, "topic": topic, "advertiser_id": version.advertiser_id}
             for topic in dict(keys_of(version, history.phrases))
         )
     if rows:
-        connection.execute(_MARK_JUDGED, rows)
+        connection.execute(_MARK_EVALUATED, rows)
         connection.execute(
-            _ADD, {"domain": domain, "rows": msgspec.json.encode(sightings).decode()}
+            _INSERT_SIGHTINGS, {"domain": domain, "rows": msgspec.json.encode(sightings).decode()}
         )
         note_days(connection, domain, history.today)
 
 
 def read_due_reviews(connection: Connection, domain: str, today: date, most: int) -> list[int]:
-    """Return the IDs of at most so many versions whose review is due."""
-    return list(connection.scalars(_TO_REVIEW, {"domain": domain, "today": today, "most": most}))
+    """Return the IDs of up to `most` versions whose review is due."""
+    return list(
+        connection.scalars(_SELECT_DUE_REVIEWS, {"domain": domain, "today": today, "most": most})
+    )
 
 
 def mark_reviewed(
@@ -162,11 +168,12 @@ def mark_reviewed(
     today: date,
     history: History | None = None,
 ) -> None:
-    """Plan the next review of some versions, if they need one."""
+    """Schedule each version's next review, or clear it if none is needed."""
     rows = [
-        {"id": key, "review_on": _next_review(one, today, history)} for key, one in versions.items()
+        {"id": version_id, "review_on": _next_review(version, today, history)}
+        for version_id, version in versions.items()
     ]
-    connection.execute(_REVIEWED, rows)
+    connection.execute(_SET_NEXT_REVIEW, rows)
 
 
 def _next_review(version: Version, today: date, history: History | None) -> date | None:
@@ -175,6 +182,10 @@ def _next_review(version: Version, today: date, history: History | None) -> date
         return None
     days = [version.last_day + LAG + _DAY, version.last_day + UNSHOWN]
     if history:
-        offers = (history.sample(one.topic) for one in history.offers_in(version))
-        days += (day_of_end(own) for own in offers if own and last_seen(own) == version.last_day)
+        samples = (history.sample(offer.topic) for offer in history.offers_in(version))
+        days += (
+            day_of_end(sample)
+            for sample in samples
+            if sample and last_seen(sample) == version.last_day
+        )
     return min((day for day in days if day > today), default=None)

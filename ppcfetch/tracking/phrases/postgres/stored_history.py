@@ -1,7 +1,8 @@
-"""Load the part of a domain's history that is needed to judge some versions of its ads.
+"""Load just enough of a domain's history to detect *moves*, such as price cuts, in new ad text.
 
-That is the latest versions with the same topics, the same for similar phrases, and the last moves
-of all those topics. Its size depends on the versions that are judged, and not on the domain.
+A *version* is an ad's text over a range of days, and a *topic* is the ID shared by equivalent
+phrases. For a batch of versions, this loads the latest versions with the same or similar phrases,
+and the last moves of their topics. So the cost depends on the batch, not on the domain's size.
 """
 
 from collections import Counter
@@ -29,7 +30,8 @@ from ppcfetch.tracking.phrases.postgres.phrase_store import (
 
 _DAY = timedelta(days=1)
 
-_VERSIONS = text(f"""
+# One row per requested version, with the first and last day of its ad.
+_SELECT_VERSIONS = text(f"""
 SELECT version.*, {archive_day_sql("first_shown")} AS first_day,
     {archive_day_sql("last_shown")} AS last_day
 FROM unnest(CAST(:ids AS bigint[])) AS asked (number)
@@ -46,7 +48,7 @@ CROSS JOIN LATERAL (
 ) ad
 """)
 
-_OF_ADS = text("""
+_SELECT_IDS_BY_AD = text("""
 SELECT id FROM unnest(CAST(:advertisers AS text[]), CAST(:creatives AS text[]))
     AS asked (advertiser, creative)
 CROSS JOIN LATERAL (
@@ -57,8 +59,9 @@ CROSS JOIN LATERAL (
 ) latest
 """)
 
-# The recursion steps through the index from one advertiser of a topic to the next.
-_LATEST_OF_TOPICS = text("""
+# The IDs of the latest `most` versions per topic and advertiser (`payer`). The recursion skips
+# through the index from one advertiser of a topic to the next.
+_SELECT_IDS_BY_TOPIC = text("""
 WITH RECURSIVE payers (topic, payer) AS (
     SELECT topic, CAST('' AS text) COLLATE "C" FROM unnest(CAST(:topics AS integer[])) AS topic
     UNION ALL
@@ -78,7 +81,7 @@ CROSS JOIN LATERAL (
 WHERE payer <> ''
 """)
 
-_ACTIVE_ADS = text("""
+_COUNT_ACTIVE_ADS = text("""
 SELECT payer, (
     SELECT CAST(coalesce(sum(ended), 0) AS bigint) FROM ad_days
     WHERE domain = :domain AND advertiser_id = payer AND day > :after
@@ -86,20 +89,20 @@ SELECT payer, (
 FROM unnest(CAST(:advertisers AS text[])) AS payer
 """)
 
-_ADS_OF_DAY = text("""
+_COUNT_ADS_ON_DAY = text("""
 SELECT CAST(coalesce(sum(ended), 0) - coalesce(sum(started) FILTER (WHERE day > :day), 0) AS bigint)
 FROM ad_days WHERE domain = :domain AND advertiser_id = :advertiser AND day >= :day
 """)
 
-_FIRST_DAY = text("SELECT first_day FROM phrase_rules WHERE domain = :domain")
+_SELECT_FIRST_DAY = text("SELECT first_day FROM phrase_rules WHERE domain = :domain")
 
-_NOTE_FIRST_DAY = text("""
+_UPDATE_FIRST_DAY = text("""
 UPDATE phrase_rules SET first_day = :day WHERE domain = :domain AND (first_day <= :day) IS NOT true
 """)
 
 
 class StoredHistory:
-    """What has been loaded of one domain's history, as of the day of its last check."""
+    """Loads and caches a domain's versions and phrases. `today` is the day of its last fetch."""
 
     def __init__(self, connection: Connection, domain: str, today: date) -> None:
         self._connection, self._domain, self._today = connection, domain, today
@@ -107,14 +110,14 @@ class StoredHistory:
         self.named: Sequence[Phrase] = ()
         """The phrases that `name` has added."""
         self._versions: dict[int, Version] = {}
-        self._judged: set[int] = set()
+        self._evaluated_ids: set[int] = set()
         self._topics: set[int] = set()
 
     def read_versions(self, ids: Collection[int]) -> dict[int, Version]:
         """Return versions by their IDs, and load their phrases."""
-        wanted = [one for one in ids if one not in self._versions]
-        values = {"domain": self._domain, "ids": wanted}
-        rows = self._connection.execute(_VERSIONS, values).all() if wanted else ()
+        missing = [key for key in ids if key not in self._versions]
+        parameters = {"domain": self._domain, "ids": missing}
+        rows = self._connection.execute(_SELECT_VERSIONS, parameters).all() if missing else ()
         for row in rows:
             first = row.edited_on or row.first_day or date.min + PAST
             until = row.replaced_on - _DAY if row.replaced_on else date.max
@@ -128,18 +131,18 @@ class StoredHistory:
                 named_ids=row.named_ids,
                 longest_pause=row.longest_pause,
             )
-        self._judged.update(row.id for row in rows if not row.pending)
-        self._read_phrases(one for row in rows for one in (*row.phrase_ids, *row.named_ids))
-        return {one: self._versions[one] for one in ids if one in self._versions}
+        self._evaluated_ids.update(row.id for row in rows if not row.pending)
+        self._load_phrases(key for row in rows for key in (*row.phrase_ids, *row.named_ids))
+        return {key: self._versions[key] for key in ids if key in self._versions}
 
     def read_ads(self, ads: Collection[tuple[str, str]], most: int = 1) -> dict[int, Version]:
-        """Return the latest judged versions of some ads, at most so many of each."""
+        """Return up to `most` latest evaluated versions per (advertiser ID, creative ID)."""
         keys = {"advertisers": [ad[0] for ad in ads], "creatives": [ad[1] for ad in ads]}
-        values = {"domain": self._domain, "most": most, **keys}
-        return self.read_versions(self._connection.scalars(_OF_ADS, values).all())
+        parameters = {"domain": self._domain, "most": most, **keys}
+        return self.read_versions(self._connection.scalars(_SELECT_IDS_BY_AD, parameters).all())
 
     def name(self, versions: Mapping[int, Version]) -> dict[int, Version]:
-        """Return pending versions with their offers quoted, and store the new phrases."""
+        """Join the versions' offers with their headlines, store those, and return the versions."""
         allow_time(self._connection, len(versions))
         book = open_phrasebook(self._connection, self._domain)
         quote_offers(self.phrases, versions.values(), book)
@@ -148,64 +151,77 @@ class StoredHistory:
         return dict(versions)
 
     def topics_in(self, versions: Iterable[Version]) -> set[int]:
-        """Return the topics that some versions show."""
-        return {topic for one in versions for topic in topics_of(one, self.phrases)}
+        """Return the topics that the versions show."""
+        return {topic for version in versions for topic in topics_of(version, self.phrases)}
 
     def around(self, versions: Collection[Version]) -> tuple[History, Findings]:
-        """Return the judged history and the moves that bear on the topics of some versions."""
+        """Load the history and the stored moves that are relevant to the versions."""
         connection, domain = self._connection, self._domain
         allow_time(connection, len(versions))
-        own = {one for version in versions for one in topics_of(version, self.phrases).values()}
-        topics = {one.topic for one in own}
-        offers = {self.phrases[key] for one in versions for key in one.named_ids}
-        self._read_topics({one.topic for one in offers}, COUNTED)
-        self._read_topics({key for one in versions for key, _ in keys_of(one, self.phrases)})
-        self._read_topics(set(map(former_price_number, offers)))
-        self._read_topics(self._topics_beside_bare_amounts(versions))
-        keys = {
-            key for one in own if not one.terms for key in (*comparison_keys(one), *word_keys(one))
+        phrases = {
+            phrase for version in versions for phrase in topics_of(version, self.phrases).values()
         }
-        similar = search_phrases(connection, domain, keys, SAMPLE)
-        self._read_phrases(similar)
+        topics = {phrase.topic for phrase in phrases}
+        offers = {self.phrases[key] for version in versions for key in version.named_ids}
+        # Load the ads with the same phrases or comparable offers, then find similar phrases.
+        self._load_topics({offer.topic for offer in offers}, COUNTED)
+        self._load_topics({key for ad in versions for key, _ in keys_of(ad, self.phrases)})
+        self._load_topics(set(map(former_price_number, offers)))
+        self._load_topics(self._topics_beside_bare_amounts(versions))
+        keys = {
+            key
+            for phrase in phrases
+            if not phrase.terms
+            for key in (*comparison_keys(phrase), *word_keys(phrase))
+        }
+        similar_ids = search_phrases(connection, domain, keys, SAMPLE)
+        self._load_phrases(similar_ids)
         # The same words with other amounts have moves of their own.
         wordings = set(map(wording_number, offers))
         alike = [
-            one for one in self.phrases.values() if one.terms and wording_number(one) in wordings
+            phrase
+            for phrase in self.phrases.values()
+            if phrase.terms and wording_number(phrase) in wordings
         ]
         moves = read_findings(connection, domain, topics, with_unsettled=True)
-        moves += read_findings(connection, domain, {one.topic for one in alike} - topics)
-        self._read_quoted(moves)
-        ids = {
-            one.id for one in self.phrases.values() if one.terms and wording_number(one) in wordings
+        moves += read_findings(connection, domain, {offer.topic for offer in alike} - topics)
+        self._load_move_phrases(moves)
+        alike_ids = {
+            phrase.id
+            for phrase in self.phrases.values()
+            if phrase.terms and wording_number(phrase) in wordings
         }
-        quoted = self._read_quoted(
-            one
-            for one in moves
-            if not one.move.wording
-            or not ids.isdisjoint((one.move.phrase_id, one.move.old_phrase_id))
+        quoted = self._load_move_phrases(
+            dated
+            for dated in moves
+            if not dated.move.wording
+            or not alike_ids.isdisjoint((dated.move.phrase_id, dated.move.old_phrase_id))
         )
-        self._read_topics({one.topic for one in (*quoted, *map(self.phrases.__getitem__, similar))})
-        changed = [one for one in (*quoted, *alike) if one.terms]
-        self._read_topics({*map(variant_number, changed), *map(wording_number, changed)})
+        # Load the ads of those moves and similar phrases, then the moves of the added topics.
+        self._load_topics(
+            {phrase.topic for phrase in (*quoted, *map(self.phrases.__getitem__, similar_ids))}
+        )
+        changed = [phrase for phrase in (*quoted, *alike) if phrase.terms]
+        self._load_topics({*map(variant_number, changed), *map(wording_number, changed)})
         moves += read_findings(
-            connection, domain, {one for one in self._topics - topics if one > 0}
+            connection, domain, {topic for topic in self._topics - topics if topic > 0}
         )
-        self._read_quoted(moves)
-        distinct = {one.event_id: one for one in moves}.values()
-        in_order = sorted(distinct, key=lambda one: (one.day, one.event_id))
-        return self._history(), Findings(in_order)
+        self._load_move_phrases(moves)
+        distinct = {dated.event_id: dated for dated in moves}.values()
+        in_order = sorted(distinct, key=lambda dated: (dated.day, dated.event_id))
+        return self._build_history(), Findings(in_order)
 
     def note_first_day(self, history: History) -> None:
-        """Store the first day of a history to which versions were added."""
-        values = {"domain": self._domain, "day": history.first_day}
-        self._connection.execute(_NOTE_FIRST_DAY, values)
+        """Store a history's first day, if it is earlier than the stored day."""
+        parameters = {"domain": self._domain, "day": history.first_day}
+        self._connection.execute(_UPDATE_FIRST_DAY, parameters)
 
     def _topics_beside_bare_amounts(self, versions: Iterable[Version]) -> set[int]:
-        """Return the topics that stood beside a "From $80" until just before some versions began.
+        """Return the topics shown beside a lone "From $80" until just before the versions began.
 
-        Only the other ads with those topics tell a product's name from a slogan.
+        Other ads with those topics are needed to distinguish a product's name from a slogan.
         """
-        begun = {one.first_day for one in versions if one.named_ids}
+        begun = {version.first_day for version in versions if version.named_ids}
         days = {day - timedelta(gap) for day in begun for gap in range(1, LAG.days + 1)}
         return {
             phrase.topic
@@ -217,28 +233,38 @@ class StoredHistory:
             if not phrase.terms and phrase.text in offer.own_words
         }
 
-    def _read_phrases(self, ids: Iterable[int]) -> None:
+    def _load_phrases(self, ids: Iterable[int]) -> None:
         self.phrases |= read_phrases(self._connection, self._domain, set(ids) - self.phrases.keys())
 
-    def _read_quoted(self, moves: Iterable[Finding]) -> list[Phrase]:
-        ids = {key for one in moves for key in (one.move.phrase_id, one.move.old_phrase_id) if key}
-        self._read_phrases(ids)
-        return [self.phrases[one] for one in ids]
+    def _load_move_phrases(self, moves: Iterable[Finding]) -> list[Phrase]:
+        ids = {
+            key
+            for dated in moves
+            for key in (dated.move.phrase_id, dated.move.old_phrase_id)
+            if key
+        }
+        self._load_phrases(ids)
+        return [self.phrases[phrase_id] for phrase_id in ids]
 
     def _count_ads(self, advertiser_id: str, day: date) -> int:
-        values = {"domain": self._domain, "advertiser": advertiser_id, "day": day}
-        return int(self._connection.execute(_ADS_OF_DAY, values).scalar_one())
+        parameters = {"domain": self._domain, "advertiser": advertiser_id, "day": day}
+        return int(self._connection.execute(_COUNT_ADS_ON_DAY, parameters).scalar_one())
 
-    def _read_topics(self, topics: set[int], most: int = SAMPLE) -> None:
-        if wanted := topics - self._topics:
-            self._topics |= wanted
-            values = {"domain": self._domain, "topics": list(wanted), "most": most}
-            self.read_versions(self._connection.scalars(_LATEST_OF_TOPICS, values).all())
+    def _load_topics(self, topics: set[int], limit: int = SAMPLE) -> None:
+        """Load the latest versions for each topic, or negative key from `offer_keys`."""
+        if missing := topics - self._topics:
+            self._topics |= missing
+            parameters = {"domain": self._domain, "topics": list(missing), "most": limit}
+            self.read_versions(self._connection.scalars(_SELECT_IDS_BY_TOPIC, parameters).all())
 
-    def _history(self) -> History:
-        payers = list({one.advertiser_id for one in self._versions.values()})
-        values = {"domain": self._domain, "advertisers": payers, "after": self._today - ACTIVE}
-        rows = self._connection.execute(_ACTIVE_ADS, values)
+    def _build_history(self) -> History:
+        advertisers = list({version.advertiser_id for version in self._versions.values()})
+        parameters = {
+            "domain": self._domain,
+            "advertisers": advertisers,
+            "after": self._today - ACTIVE,
+        }
+        rows = self._connection.execute(_COUNT_ACTIVE_ADS, parameters)
         active = Counter({row.payer: row.ads for row in rows})
         history = History(
             self.phrases,
@@ -247,7 +273,7 @@ class StoredHistory:
             active=active,
             count_ads=cache(self._count_ads),
         )
-        for key in sorted(self._judged):
+        for key in sorted(self._evaluated_ids):
             history.add(self._versions[key])
-        history.first_day = self._connection.scalar(_FIRST_DAY, values) or date.max
+        history.first_day = self._connection.scalar(_SELECT_FIRST_DAY, parameters) or date.max
         return history

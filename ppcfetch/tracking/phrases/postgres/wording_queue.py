@@ -1,7 +1,11 @@
-"""Take the ads whose words have arrived or changed, store their versions, and have those judged.
+"""Process `wording_queue`: store new or changed ad text, then detect moves such as price cuts.
 
-Reading can lag hours behind a check, so words are news from that moment on, not from their check.
-A trigger queues every ad that gets new words, whoever stores them and in whichever order.
+A trigger queues every ad that gets new text, whoever stores it and in whatever order. Workers call
+`judge_wordings` periodically. Text can arrive hours after the *check* (the update of a domain's
+ads) that listed the ad, so it is news from its arrival, not from the check.
+
+An *inherited* ad may have been reported by a release before 0.5; see `pending` for all such states.
+Despite its name, the task "endings" in `event_queue` detects every kind of move.
 """
 
 import time
@@ -28,11 +32,12 @@ from ppcfetch.tracking.phrases.postgres.phrase_store import NewWords, Telling, r
 from ppcfetch.tracking.phrases.postgres.rules_upgrade import read_rules
 
 BATCH = 2_000
-"""Ads of one domain whose words are stored together."""
+"""At most this many ads of one domain are stored per transaction."""
 
-_NOW = text("SELECT clock_timestamp()")
+_SELECT_NOW = text("SELECT clock_timestamp()")
 
-_TAKE = text(f"""
+# Takes a batch of the next due domain's rows, and sets their retry time in case processing fails.
+_TAKE_BATCH = text(f"""
 UPDATE wording_queue SET retry_at = {BACKOFF}
 WHERE id = ANY(ARRAY(
     SELECT id FROM wording_queue
@@ -50,8 +55,8 @@ WHERE id = ANY(ARRAY(
 RETURNING domain, id
 """)
 
-# Two sweeps at once would each find a phrase unknown.
-_LOCK = text(f"""
+# Without the lock, two workers could both add the same new phrase. `fetch_id` is the first check.
+_LOCK_DOMAIN = text(f"""
 SELECT checked_at, complete_fetch_id, clock_timestamp() AS now, began.fetch_id
 FROM domains JOIN events began USING (domain)
 WHERE domain = :domain AND kind = '{Kind.TRACKING_BEGAN}' AND advertiser_id IS NULL
@@ -59,7 +64,9 @@ WHERE domain = :domain AND kind = '{Kind.TRACKING_BEGAN}' AND advertiser_id IS N
 LIMIT 1
 """)
 
-_QUEUED = text("""
+# One row per queued ad. `fetch_id` is the first complete check since the ad was found, and ended at
+# `found_at`. `base` is the complete check before that, and ended at `compared`.
+_SELECT_QUEUED_ADS = text("""
 SELECT queued.id, queued.advertiser_id, queued.creative_id, is_inherited, is_past, first_shown,
     last_shown, first_fetch_id,
     least(queued_at, (SELECT finished_at FROM fetches WHERE id = last_fetch_id))
@@ -91,66 +98,66 @@ INSERT INTO event_queue (domain, task, first_day, last_day)
 VALUES (:domain, 'endings', :day, :day) {MERGE}
 """)
 
-_PUT_BACK = text("""
+_RELEASE_INHERITED = text("""
 UPDATE wording_queue SET retry_at = NULL WHERE id = ANY(CAST(:ids AS bigint[])) AND is_inherited
 """)
 
-# What has to wait was not told by an earlier release either. Only what waits from earlier checks
-# may have been, before an unread ad was listed.
-_UNTOLD = text("""
+# If versions from the latest check must wait, an earlier release cannot have reported them either.
+# Those from earlier checks may have been reported, before an unread ad was listed.
+_MARK_AS_NEWS = text("""
 UPDATE ad_versions SET pending = 'news'
 WHERE domain = :domain AND pending = 'inherited'
     AND fetch_id IN (SELECT id FROM fetches WHERE domain = :domain AND finished_at >= :checked_at)
 """)
 
-# Rows that no sweep has taken yet come first.
-_LET_OTHERS_PASS = text("""
+# Rows without `retry_at` come first, so setting it lets other domains overtake a large one.
+_DEFER_DOMAIN = text("""
 UPDATE wording_queue SET retry_at = queued_at WHERE id = ANY(ARRAY(
     SELECT id FROM wording_queue WHERE domain = :domain AND retry_at IS NULL AND NOT is_inherited
     FOR UPDATE SKIP LOCKED
 ))
 """)
 
-_END = text("DELETE FROM wording_queue WHERE id = ANY(CAST(:ids AS bigint[]))")
+_DELETE_QUEUED = text("DELETE FROM wording_queue WHERE id = ANY(CAST(:ids AS bigint[]))")
 
 
 def judge_wordings(engine: Engine, length: timedelta) -> int:
-    """Judge queued ads for this long, at least those of one domain; return how many left the queue.
+    """Process queued ads for about `length`; return how many left the queue.
 
-    Then write the moves that have waited, or that a check has brought, of at least one domain.
-    Raises: DatabaseUnavailable; at the end, the first error that a domain has caused.
+    Then write the moves that were postponed or that a check has caused. Each phase handles at least
+    one domain. Raises: DatabaseUnavailable; at the end, the first error that a domain has caused.
     """
-    end = time.monotonic() + length.total_seconds()
+    deadline = time.monotonic() + length.total_seconds()
     with translated(), Failures() as failures:
         with engine.connect() as connection:
-            judged = _judge_queued(connection, end, failures)
-        work_through(engine, "endings", timedelta(seconds=end - time.monotonic()), write_moves)
-    return judged
+            processed = _drain_queue(connection, deadline, failures)
+        work_through(engine, "endings", timedelta(seconds=deadline - time.monotonic()), write_moves)
+    return processed
 
 
-def _judge_queued(connection: Connection, end: float, failures: Failures) -> int:
-    judged = 0
+def _drain_queue(connection: Connection, deadline: float, failures: Failures) -> int:
+    processed = 0
     with connection.begin():
-        began = connection.scalar(_NOW)
+        began = connection.scalar(_SELECT_NOW)
     while True:
-        # Committed apart, so that a domain that fails does not stay first in line.
+        # Commit separately, so that a failing domain does not stay at the head of the queue.
         with connection.begin():
-            taken = take_next(connection, began)
-        if taken is None:
-            return judged
+            batch = take_next(connection, began)
+        if batch is None:
+            return processed
         with failures.kept(), connection.begin():
-            judged += judge_domain(connection, *taken)
-        if time.monotonic() >= end:
-            return judged
+            processed += judge_domain(connection, *batch)
+        if time.monotonic() >= deadline:
+            return processed
 
 
 def take_next(
     connection: Connection, until: datetime | None = None
 ) -> tuple[str, Sequence[int]] | None:
-    """Return the next domain with ads that are due by some time, and its rows in the queue."""
-    rows = connection.execute(_TAKE, {"until": until or connection.scalar(_NOW)}).all()
+    """Take a batch that is due by `until`; return its domain and queue row IDs, or None."""
+    rows = connection.execute(_TAKE_BATCH, {"until": until or connection.scalar(_SELECT_NOW)}).all()
     if len(rows) == BATCH:
-        connection.execute(_LET_OTHERS_PASS, {"domain": rows[0].domain})
+        connection.execute(_DEFER_DOMAIN, {"domain": rows[0].domain})
     return (rows[0].domain, [row.id for row in rows]) if rows else None
 
 
@@ -159,32 +166,36 @@ def judge_domain(connection: Connection, domain: str, ids: Sequence[int]) -> int
 
     An ad waits in the queue until a complete check has listed it.
     """
-    values = {"domain": domain, "ids": list(ids)}
-    held = connection.execute(_LOCK, values).one_or_none()
-    if held is None:
-        connection.execute(_PUT_BACK, values)  # so that notifications go on waiting for them
+    parameters = {"domain": domain, "ids": list(ids)}
+    domain_row = connection.execute(_LOCK_DOMAIN, parameters).one_or_none()
+    if domain_row is None:
+        connection.execute(_RELEASE_INHERITED, parameters)  # Notifications keep waiting for them.
         return 0
-    rows = connection.execute(_QUEUED, values).all()
+    rows = connection.execute(_SELECT_QUEUED_ADS, parameters).all()
     waiting = {
-        row.id for row in rows if row.fetch_id is None and row.first_fetch_id > held.fetch_id
+        row.id for row in rows if row.fetch_id is None and row.first_fetch_id > domain_row.fetch_id
     }
-    done = [one for one in ids if one not in waiting]
-    if done:
-        if not _lock_for_new_words(connection, domain, archive_day(held.checked_at)):
-            connection.execute(_PUT_BACK, values)
+    ready_ids = [row_id for row_id in ids if row_id not in waiting]
+    if ready_ids:
+        if not _lock_for_new_words(connection, domain, archive_day(domain_row.checked_at)):
+            connection.execute(_RELEASE_INHERITED, parameters)
             return 0
         record_words(
-            connection, domain, [_new_words(row, held) for row in rows if row.id not in waiting]
+            connection,
+            domain,
+            [_classify_ad(row, domain_row) for row in rows if row.id not in waiting],
         )
-        connection.execute(_END, {"ids": done})
+        connection.execute(_DELETE_QUEUED, {"ids": ready_ids})
         take_step(connection, {"task": "endings", "domain": domain}, write_moves)
         if any(row.is_inherited for row in rows):
-            connection.execute(_UNTOLD, {"domain": domain, "checked_at": held.checked_at})
-    return len(done)
+            connection.execute(
+                _MARK_AS_NEWS, {"domain": domain, "checked_at": domain_row.checked_at}
+            )
+    return len(ready_ids)
 
 
 def _lock_for_new_words(connection: Connection, domain: str, today: date) -> bool:
-    """Keep other sweeps from judging a domain; return whether today's rules have read its past."""
+    """Lock the domain's `event_queue` row; return False if a rules upgrade is unfinished."""
     connection.execute(_QUEUE_MOVES, {"domain": domain, "day": today})
     if read_rules(connection, domain).is_upgrading:
         take_step(connection, {"task": "endings", "domain": domain}, write_moves)
@@ -192,39 +203,44 @@ def _lock_for_new_words(connection: Connection, domain: str, today: date) -> boo
     return not read_rules(connection, domain).is_upgrading
 
 
-def _new_words(row: Row[Any], held: Row[Any]) -> NewWords:
-    past = Telling(row.fetch_id or held.fetch_id, "past")
+def _classify_ad(row: Row[Any], domain_row: Row[Any]) -> NewWords:
+    """Decide whether a queued ad's text is news, both as its first text and as an edit."""
+    past = Telling(row.fetch_id or domain_row.fetch_id, "past")
     first = Telling(row.fetch_id, "inherited" if row.is_inherited else "news")
-    if not _is_news(row, held.now):
-        first = Telling(held.fetch_id, "first") if _is_of_first_week(row, held) else past
+    if not _is_news(row, domain_row.now):
+        first = (
+            Telling(domain_row.fetch_id, "first") if _is_of_first_week(row, domain_row) else past
+        )
     has_stopped = row.last_shown is not None and row.last_shown < row.seen_at - RECENT
     return NewWords(
         row.advertiser_id,
         row.creative_id,
         if_first=first,
-        if_edit=None if row.is_past or has_stopped else Telling(held.complete_fetch_id, "news"),
+        if_edit=None
+        if row.is_past or has_stopped
+        else Telling(domain_row.complete_fetch_id, "news"),
         seen_on=archive_day(row.seen_at),
     )
 
 
-def _is_of_first_week(row: Row[Any], held: Row[Any]) -> bool:
+def _is_of_first_week(row: Row[Any], domain_row: Row[Any]) -> bool:
     """Return whether a recent first check found an ad that had begun in the week before it."""
     if row.is_past or row.is_inherited or row.first_shown is None:
         return False
-    is_recent = row.fetch_id == held.fetch_id and row.found_at > held.now - RECENT
+    is_recent = row.fetch_id == domain_row.fetch_id and row.found_at > domain_row.now - RECENT
     return bool(is_recent and row.first_shown >= new_from(row.found_at))
 
 
 def _is_news(row: Row[Any], now: datetime) -> bool:
-    """Return whether an ad was new in a recent check. A first one has nothing to compare with.
+    """Return whether an ad was new in a recent check, other than the domain's first check.
 
-    Of a late ad that had already stopped, the words are no news: a full check may find hundreds.
+    An ad that was listed late and had already stopped is not news: a full check may find hundreds.
     """
     if row.is_past or None in (row.base, row.found_at, row.first_shown):
         return False
     is_recent = row.is_inherited or row.found_at > now - ACTIVE
     compared = min(row.compared, row.found_at)  # The clock may have been set back.
-    then, earliest = archive_day(compared), new_from(compared)
-    if row.last_shown and row.last_shown >= start_of(then - LAG) and not row.is_inherited:
-        earliest = start_of(first_new_day(archive_day(row.found_at), then))
+    compared_day, earliest = archive_day(compared), new_from(compared)
+    if row.last_shown and row.last_shown >= start_of(compared_day - LAG) and not row.is_inherited:
+        earliest = start_of(first_new_day(archive_day(row.found_at), compared_day))
     return bool(is_recent and row.first_shown >= earliest)
