@@ -1,7 +1,8 @@
-"""After a request is committed: its jobs are admitted and published now, or by the next sweep.
+"""Announce newly committed jobs to the workers, without failing if a server is unavailable.
 
-The job row is the request. Whatever fails after its commit only delays the job, so the person who
-asked must not be told of an error.
+Once a job's row is committed, the user's request has succeeded. If admitting or publishing the job
+then fails, the next sweep (the workers' periodic maintenance) does it. The job is only delayed, so
+the user must not see an error.
 """
 
 from collections.abc import Iterator, Sequence
@@ -16,7 +17,7 @@ from ppcfetch.queue.ports import Publisher
 
 @contextmanager
 def or_at_the_next_sweep() -> Iterator[None]:
-    """Try a step that sweeps repeat; if a server is unavailable, log that and go on."""
+    """Log and suppress `Unavailable` in a block whose work the next sweep would repeat."""
     try:
         yield
     except Unavailable as error:

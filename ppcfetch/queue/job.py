@@ -1,8 +1,7 @@
-"""A job: the unit that is leased.
+"""The records that describe a job, the queue's unit of work.
 
-The queue does not know what a job is about. It keeps a task and a checkpoint that only the job's
-kind reads, and a kind brings a handler (`worker_ports`) and, if the end of its jobs means something
-to other rows, what it means (`postgres.kinds`).
+The queue never interprets a job's task or checkpoint. Each kind of job supplies a handler that does
+(see `worker_ports`), and may add hooks that run when a job ends (see `postgres.kinds`).
 """
 
 from collections.abc import Mapping
@@ -15,7 +14,7 @@ from ppcfetch.pool import Pool
 
 
 class JobState(StrEnum):
-    """Where a job is. Done and cancelled are final; a dead job can be retried."""
+    """A job's life-cycle state. Done and cancelled are final; a dead job can be retried."""
 
     QUEUED = "queued"
     RUNNING = "running"
@@ -35,20 +34,20 @@ class NewJob:
     task: Mapping[str, Any] = field(hash=False)
     """What to do, as JSON that only its kind reads."""
     subject: str
-    """What it is about, for lists and logs, such as a domain."""
+    """A label for lists and logs, such as the domain to check."""
     requester: str
-    """Whose turn it takes, such as ``user:7``; requesters take turns."""
+    """Who requested the job, such as ``user:7``. Requesters are served round-robin."""
     pool: Pool
     checkpoint: Mapping[str, Any] = field(default_factory=dict, hash=False)
     id: int | None = None
-    """A number drawn from the jobs' sequence beforehand, if another row has to name the job."""
+    """An ID reserved from the jobs' sequence, if another row has to refer to the job."""
     max_searches: int | None = None
-    """How many billed requests it may send, if that is more than for any job."""
+    """The job's limit of billed requests, if that is higher than the default."""
 
 
 @dataclass(frozen=True, slots=True)
 class Job:
-    """A job's row, as far as decisions need it."""
+    """The columns of a job's row that a worker needs."""
 
     id: int
     kind: str
@@ -56,18 +55,18 @@ class Job:
     subject: str
     state: JobState
     fence: int
-    """How many leases it has had."""
+    """How many leases the job has had."""
     starts: int
-    """Leases since the last stored step whose end nobody reported."""
+    """Leases since the last saved step whose outcome no worker has reported."""
     attempts: int
     """Errors since the last stored step."""
     pages: int
-    """Stored steps; a step of a walk is an archive page."""
+    """The number of saved steps. When a domain is checked, a step is an archive page."""
     task: Mapping[str, Any] = field(hash=False)
     checkpoint: Mapping[str, Any] = field(hash=False)
-    """How far the work has come, as JSON that only its kind reads."""
+    """Where to resume, as JSON that only the job's kind reads."""
     error: str | None = None
-    """The last one reported."""
+    """The last reported error."""
     wait_reason: WaitReason | None = None
     """The code of that error, if it has one."""
 

@@ -1,4 +1,10 @@
-"""Leases: who may work on a job, proved by a token in the stream and a request id in the row."""
+"""The data types of the lease protocol, shared by the workers and the queue's storage code.
+
+A worker receives a Redis stream message that names a job, and then takes a *lease* on the job's row
+in PostgreSQL. The lease is the right to run the job, and expires unless heartbeats renew it. Writes
+are *fenced*: they must carry the current lease's random ID. So a worker that froze and lost its job
+cannot overwrite the work of its successor.
+"""
 
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
@@ -11,23 +17,25 @@ from ppcfetch.queue.job import Job
 
 @dataclass(frozen=True, slots=True)
 class Holder:
-    """A process that may hold leases."""
+    """A worker process that can hold leases."""
 
     consumer: str
+    """The worker's name in the Redis consumer group, such as `bulk.1`. Names are reused."""
     process: str
-    """Where it runs, then a uuid: no other process has the same."""
+    """The unique ID of the process: its host, PID and release, then a UUID."""
 
     @property
     def key(self) -> int:
-        """The positive bigint by which both servers know the process."""
+        """The positive bigint that identifies the process in PostgreSQL and Redis."""
         return int.from_bytes(sha256(self.process.encode()).digest()[:8]) >> 1
 
 
 @dataclass(frozen=True, slots=True)
 class Token:
-    """What proves that a delivery is still ours: message, consumer and delivery counter.
+    """Proof that a consumer still holds a stream message.
 
-    The name alone would pass for a sleeping process and its successor alike.
+    Redis increments `deliveries` whenever the message is taken over. That distinguishes a frozen
+    process from a successor with the same consumer name.
     """
 
     message_id: str
@@ -37,49 +45,50 @@ class Token:
 
 @dataclass(frozen=True, slots=True)
 class Delivery:
-    """A message that a consumer holds."""
+    """A stream message that a consumer has received and not yet acknowledged."""
 
     pool: Pool
     token: Token
     job_id: int | None
     """None when the message cannot be read."""
     version: int | None = 1
-    """Of the message's format; None when it cannot be read."""
+    """The version of the message format; None when the message is malformed."""
     raw: bytes = b""
 
 
 @dataclass(frozen=True, slots=True)
 class PendingDelivery:
-    """A delivery that any consumer holds."""
+    """An entry in the stream's list of unacknowledged messages, of any consumer."""
 
     delivery: Delivery
     is_idle: bool
-    """Whether it has been idle for a lease, by the clock of Redis."""
+    """Whether the delivery has gone unrenewed for a lease period, by the Redis clock."""
 
 
 @dataclass(frozen=True, slots=True)
 class Lease:
-    """The right to work on a job, as far as the database knows.
-
-    Every write compares `request` with the job's row: under an older lease it changes nothing.
-    """
+    """A worker's right to run a job, as granted by the database."""
 
     job: Job
     fence: int
-    """The number of the lease, one higher for each. For people: a database that lost its last
-    commits gives the same number out again."""
+    """The lease's serial number within the job. It is informational only, because a database that
+    lost its last commits issues the same number again."""
     holder: Holder
     request: str
-    """A uuid drawn for this lease."""
+    """The lease's random ID. A write takes effect only while the job's row has this ID."""
     recovered_from: str | None = None
     """The consumer whose lease on the job had expired; None if the job was queued."""
     crashes_often: bool = False
-    """The job has lost several workers lately, so it stays a suspect whatever it stores."""
+    """Whether the job has lost several workers lately. Saving a step does not clear this."""
 
 
 @dataclass(frozen=True, slots=True)
 class Absence:
-    """A lease whose process has no session in the database. A heartbeat makes it another one."""
+    """A lease whose worker has no database session, and may therefore be dead.
+
+    `beat_at` is the time of the last heartbeat, so two observations of a lease compare equal only
+    if no heartbeat came between them.
+    """
 
     job_id: int
     consumer: str
@@ -90,7 +99,7 @@ class Absence:
 
 
 class RefusalReason(StrEnum):
-    """Why a job was not leased; `ANSWERS` says what happens to the delivery."""
+    """Why a job was not leased. `outcome.ANSWERS` says what then happens to the delivery."""
 
     HELD = "held elsewhere"
     OTHER_POOL = "row names another pool"
@@ -104,46 +113,46 @@ class RefusalReason(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class LeaseRefusal:
-    """The answer of `take_lease` when there is no lease."""
+    """The result of `Jobs.take_lease` for a job that was not leased."""
 
     job_id: int
     why: RefusalReason
     pool: Pool | None = None
     """The row's pool, None when there is no row."""
     starts: int = 0
-    """How often a suspect was started without storing anything."""
+    """For `SUSPECT`: how often the job was started without saving a step."""
     leased_at: float = field(default=0.0, compare=False)
-    """When a suspect was last leased, in seconds since 1970."""
+    """For `SUSPECT`: when the job was last leased, as a Unix timestamp."""
 
 
 @dataclass(frozen=True, slots=True)
 class Limits:
-    """The numbers of the lease protocol, checked together by the settings."""
+    """The timeouts and retry limits of the lease protocol; the settings validate them."""
 
     lease: timedelta
-    """How long a silent worker is believed to be alive."""
+    """The lease period: how long a lease stays valid without a heartbeat."""
     renew: timedelta
     """The time between two heartbeats."""
     stall: timedelta
     """How long a handler may work without storing anything."""
     max_starts: int
-    """Leases without a stored step and without a reported end, after which a job is dead."""
+    """A job is dead after this many crashes or hangs since its last saved step."""
     max_attempts: int
-    """Reported errors without a stored step, after which a job is dead."""
+    """A job is dead after this many reported errors since its last saved step."""
 
     @property
     def local_deadline(self) -> timedelta:
-        """How long after sending the last accepted heartbeat work may continue without answer."""
+        """How long a worker may keep running a job after sending its last accepted heartbeat."""
         return self.lease * 2 / 3
 
 
 @dataclass(frozen=True, slots=True)
 class Budget:
-    """How long one job may occupy a worker before others have their turn."""
+    """How long one run of a job may occupy a thread before it yields to other jobs."""
 
     pages: int
     time: timedelta
 
     def is_exhausted(self, *, pages: int, spent: timedelta) -> bool:
-        """Return whether a lease that stored these pages in this time must give way."""
+        """Return whether a run has reached the page limit or the time limit."""
         return pages >= self.pages or spent >= self.time

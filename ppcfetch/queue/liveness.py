@@ -1,8 +1,9 @@
-"""Whether a worker that holds jobs is dead: the one rule for recovery and for what operators see.
+"""Decide whether a worker that holds jobs is dead, for job recovery and for status displays.
 
-Both servers must agree. PostgreSQL has no session of the worker (`postgres.presence`), and Redis
-has no sign of life from it. A fence protects what is stored, but undoes neither a billed search nor
-a mail. So a worker counts as alive when a server cannot say, and then its lease decides.
+Both servers must agree: PostgreSQL has no session of the worker (see `postgres.presence`), and the
+worker's sign of life, a short-lived Redis key, has expired. A wrong guess cannot corrupt stored
+data, but could repeat a billed search or an e-mail. So when a server cannot tell, the worker counts
+as alive until its lease expires.
 """
 
 from collections.abc import Collection
@@ -16,16 +17,16 @@ class SignsOfLife(Protocol):
     """Keys in Redis that expire unless their worker renews them. Raises: StreamUnavailable."""
 
     def leave(self, process_key: int, length: timedelta) -> None:
-        """Show for so long from now that a process is alive."""
+        """Set a key that marks the process as alive for `length` from now."""
         ...
 
     def missing(self, process_keys: Collection[int]) -> frozenset[int]:
-        """Return the processes without a sign; fail if Redis would refuse to store one."""
+        """Return the processes whose key is absent; raise if Redis is refusing writes."""
         ...
 
 
 def find_dead(without_session: Collection[int], signs: SignsOfLife) -> frozenset[int]:
-    """Return the dead among the processes that hold jobs and have no database session, by key."""
+    """Return the keys of the dead processes, given those with jobs but no database session."""
     try:
         return signs.missing(without_session) if without_session else frozenset()
     except StreamUnavailable:

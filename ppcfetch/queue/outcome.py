@@ -1,6 +1,8 @@
-"""How a run of a job ended, and what that means for the row and for the delivery.
+"""The ways in which a run of a job can end, and the retry policy for errors.
 
-In one line: if the row says what happens next, settle the delivery; if it does not, leave it.
+A worker turns each run into an `Outcome`, using `decide` if the handler raised an exception.
+`ppcfetch.queue.settle` then writes the outcome to the job's row, and acknowledges the delivery (the
+job's Redis stream message) only if that write succeeded.
 """
 
 from collections.abc import Mapping
@@ -26,15 +28,15 @@ from ppcfetch.queue.lease import RefusalReason
 FIRST_DELAY = timedelta(seconds=2)
 MAX_DELAY = timedelta(minutes=10)
 SPREAD = 0.25
-"""The share by which a requested delay may grow, so that jobs that rest together wake apart."""
+"""A requested delay grows by up to this fraction, so that jobs do not all resume together."""
 MAX_SPREAD = timedelta(minutes=1)
-"""Work continues when pages say that it does, also after a rest of hours."""
+"""Caps that growth, so that even after hours a job resumes close to the time shown to users."""
 ATTEMPTS_IN_OUTAGE = 60
-"""Attempts while a server of others is down: with delays of five minutes on average, five hours."""
+"""The attempt limit while an external server is down: five hours at about five minutes each."""
 MAX_TEXT_LENGTH = 1000
 
-_NEVER_STORED = dict.fromkeys([0, *range(0xD800, 0xE000)], "\N{REPLACEMENT CHARACTER}")
-"""NUL and lone surrogates, which no database stores: an error with them could not be reported."""
+_UNSTORABLE_CHARACTERS = dict.fromkeys([0, *range(0xD800, 0xE000)], "\N{REPLACEMENT CHARACTER}")
+"""Replaces NUL and lone surrogates, which would make storing an error message fail."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,7 +46,7 @@ class Done:
 
 @dataclass(frozen=True, slots=True)
 class RetryLater:
-    """A reported error: queued again, due after the delay, one attempt more, start given back."""
+    """The run failed: requeue the job after `delay`, and count one attempt."""
 
     delay: timedelta
     error: str
@@ -53,49 +55,49 @@ class RetryLater:
 
 @dataclass(frozen=True, slots=True)
 class Rest:
-    """Nothing is wrong with the job: queued again, due after the delay, nothing counted."""
+    """The job must wait, as when throttled: requeue it after `delay`, and count no attempt."""
 
     delay: timedelta
     error: str
     needs_consent: bool = False
-    """Makes it the same as `Stopped`."""
+    """If true, the outcome is treated as `Stopped`."""
     reason: WaitReason | None = None
 
 
 @dataclass(frozen=True, slots=True)
 class Stopped:
-    """The job has reached its ceiling: cancelled with its checkpoint, which a new job may take."""
+    """The job reached its spending limit: cancel it. A new job may resume its checkpoint."""
 
     error: str
 
 
 @dataclass(frozen=True, slots=True)
 class WaitForPermit:
-    """Queued again with its turn and its last error, and admitted when its permit is free."""
+    """Requeue the job until the rate limit allows a request; keep its turn and last error."""
 
     checkpoint: Mapping[str, object] | None = field(default=None, hash=False)
 
 
 @dataclass(frozen=True, slots=True)
 class HandBack:
-    """The worker was asked to stop: queued, due now, start given back, published again."""
+    """Requeue the job and republish it immediately, as when its worker shuts down."""
 
 
 @dataclass(frozen=True, slots=True)
 class Spill:
-    """The budget is used up: the rest waits for its turn in the bulk pool."""
+    """The job ran too long, say for 20 pages: requeue it in the low-priority bulk pool."""
 
 
 @dataclass(frozen=True, slots=True)
 class Dead:
-    """Nothing more happens until an operator retries the job."""
+    """The job failed permanently. It runs again only if an operator retries it."""
 
     error: str
 
 
 @dataclass(frozen=True, slots=True)
 class Leave:
-    """The row and the delivery are not ours to change."""
+    """The lease was lost or a server is down: change neither the job's row nor its delivery."""
 
     why: str
 
@@ -104,7 +106,11 @@ Outcome = Done | RetryLater | Rest | Stopped | WaitForPermit | HandBack | Spill 
 
 
 class Answer(StrEnum):
-    """What to do with a delivery whose job was not leased."""
+    """What a worker does with a delivery after it was refused the lease on the job.
+
+    It leaves the message pending, settles (acknowledges) it, moves it to the stream of the job's
+    pool, or moves it to the dead-letter stream.
+    """
 
     LEAVE = "leave"
     SETTLE = "settle"
@@ -125,23 +131,24 @@ ANSWERS: dict[RefusalReason, Answer] = {
 
 
 def decide(error: Exception, job: Job, *, max_attempts: int, jitter: float) -> Outcome:
-    """Turn an error of a run into its outcome; jitter is a random number from 0 to 1.
+    """Return the outcome of a run that raised `error`; `jitter` is random, from 0 to 1.
 
-    An exception that is not ours counts as retryable.
+    Unexpected exceptions are retried.
     """
-    text = _text(error)
+    message = _error_message(error)
     match error:
         case LeaseLost() | Unavailable():
             return Leave(str(error))
         case NoPermit():
             return WaitForPermit(error.checkpoint)
         case NeedsConsent():
-            return Stopped(text)
+            return Stopped(message)
         case NotYet():
-            return Rest(_wait(job, jitter, error.retry_after), text, reason=error.reason)
-        case Permanent() if not error.is_doubtful or (job.attempts and job.error == text):
-            return Dead(text)
-    asked, reason = (
+            return Rest(_retry_delay(job, jitter, error.retry_after), message, reason=error.reason)
+        # A doubtful error may be a fluke, so it is final only the second time in a row.
+        case Permanent() if not error.is_doubtful or (job.attempts and job.error == message):
+            return Dead(message)
+    retry_after, reason = (
         (error.retry_after, error.reason) if isinstance(error, Retryable) else (None, None)
     )
     if isinstance(error, Permanent):
@@ -149,21 +156,24 @@ def decide(error: Exception, job: Job, *, max_attempts: int, jitter: float) -> O
     if isinstance(error, Retryable) and error.lasts_hours:
         max_attempts = max(max_attempts, ATTEMPTS_IN_OUTAGE)
     if job.attempts + 1 >= max_attempts:
-        return Dead(f"gave up after {job.attempts + 1} attempts: {text}")
-    return RetryLater(_wait(job, jitter, asked), text, reason)
+        return Dead(f"gave up after {job.attempts + 1} attempts: {message}")
+    return RetryLater(_retry_delay(job, jitter, retry_after), message, reason)
 
 
 def backoff(attempts: int, jitter: float) -> timedelta:
     """Return the delay after this many errors in a row: doubling, capped, with full jitter."""
-    ceiling = min(FIRST_DELAY * (1 << min(attempts, 16)), MAX_DELAY)
-    return ceiling * jitter
+    max_delay = min(FIRST_DELAY * (1 << min(attempts, 16)), MAX_DELAY)
+    return max_delay * jitter
 
 
-def _wait(job: Job, jitter: float, asked: timedelta | None) -> timedelta:
-    asked = asked or timedelta(0)
-    return max(backoff(job.attempts, jitter), asked + min(asked * SPREAD, MAX_SPREAD) * jitter)
+def _retry_delay(job: Job, jitter: float, retry_after: timedelta | None) -> timedelta:
+    """Return the backoff or the error's requested delay plus jitter, whichever is longer."""
+    retry_after = retry_after or timedelta(0)
+    return max(
+        backoff(job.attempts, jitter), retry_after + min(retry_after * SPREAD, MAX_SPREAD) * jitter
+    )
 
 
-def _text(error: Exception) -> str:
-    text = str(error) if isinstance(error, PpcFetchError) else mark_internal(error)
-    return text.translate(_NEVER_STORED)[:MAX_TEXT_LENGTH]
+def _error_message(error: Exception) -> str:
+    message = str(error) if isinstance(error, PpcFetchError) else mark_internal(error)
+    return message.translate(_UNSTORABLE_CHARACTERS)[:MAX_TEXT_LENGTH]

@@ -1,8 +1,13 @@
-"""What the queue asks of its two servers: job rows, the truth, and the stream that wakes workers.
+"""The queue's storage interfaces, implemented in `queue.postgres` and `queue.redis`.
 
-Every method may raise DatabaseUnavailable (rows) or StreamUnavailable (stream): then nothing is
-known about the call, and each may be repeated safely unless its text says otherwise. Times are
-aware UTC and come from the database clock, except where a port says otherwise.
+Job rows in PostgreSQL are the source of truth. Each pool of workers has a Redis stream whose
+messages only name jobs. A worker receives a message (a *delivery*), takes a *lease* on the job and
+renews it with heartbeats. Finally it *settles* the run: it writes the outcome and acknowledges the
+message. A queued job gets a message only once it is *admitted*, which happens in a fair order.
+
+Any method may raise DatabaseUnavailable or StreamUnavailable. The call may then have taken effect
+or not, and is safe to retry unless its docstring says otherwise. Times are timezone-aware UTC and
+come from the database clock, unless stated otherwise.
 """
 
 from collections.abc import Collection, Mapping, Sequence
@@ -26,14 +31,14 @@ from ppcfetch.queue.outcome import Outcome
 
 @dataclass(frozen=True, slots=True)
 class LeaseRequest:
-    """A request for the lease of one job; repeating it under the same id counts nothing."""
+    """A request to lease one job. `request` is a random ID that makes retries idempotent."""
 
     job_id: int
     request: str
 
 
 class Jobs(Protocol):
-    """Job rows under the lease protocol. All times are judged by the database clock."""
+    """Takes, renews and ends leases on job rows."""
 
     def take_lease(
         self,
@@ -43,77 +48,77 @@ class Jobs(Protocol):
         pool: Pool,
         suspects: bool = False,
     ) -> Mapping[int, Lease | LeaseRefusal]:
-        """Lease jobs in one statement; return one answer for each job id.
+        """Try to lease the jobs in `takings`; return a lease or a refusal for each job ID.
 
-        Allowed when the row is queued, due and of this pool, or running without a heartbeat for a
-        lease. A job is a suspect if it lost its last worker before storing anything, or has lost
-        several lately. It is leased only on request, so that a worker never runs two of them. A job
-        whose starts are used up becomes dead in the same statement.
+        A job of this pool can be leased if it is queued, admitted and due, or running with an
+        expired lease. Each lease counts as a start; a job that has no starts left becomes dead.
+
+        A suspect job, one that lost its last worker before saving a step or lost several lately, is
+        leased only if `suspects` is true. That lets a worker run such jobs one at a time.
         """
         ...
 
     def beat(self, leases: Sequence[Lease]) -> frozenset[int]:
-        """Renew the leases in one statement; return the ids of the jobs still held."""
+        """Send one heartbeat for all the leases; return the IDs of the jobs still held."""
         ...
 
     def refund_starts(self, leases: Sequence[Lease]) -> None:
-        """Take back the start of each lease, once, before it is handed back."""
+        """Uncount each lease's start, at most once, so that a shutdown counts as no crash."""
         ...
 
     def settle(self, outcomes: Sequence[tuple[Lease, Outcome]]) -> frozenset[int]:
-        """Write outcomes in one transaction; return the ids of the jobs still ours.
+        """Write outcomes in one transaction; return the IDs of jobs whose lease still matched.
 
-        What the end of a job means to its kind happens in the same transaction. `Leave` must not
-        be passed.
+        The `ended` hooks of the jobs' kinds run in that transaction. `Leave` must not be passed.
         """
         ...
 
     def actively_held(self, job_ids: Collection[int]) -> frozenset[int]:
-        """Return the jobs that are running and had a heartbeat within a lease."""
+        """Return the IDs of the jobs that are running under an unexpired lease."""
         ...
 
 
 class Presence(Protocol):
-    """Ends leases early that nobody holds. Their jobs are then recovered like any others.
+    """Expires abandoned leases early, so that their jobs are recovered sooner.
 
-    A job that was recovered before and has stored nothing since is left to its lease, and so is one
-    that sends something.
+    A lease always runs its full time if the job sends e-mail or webhooks, or has saved nothing
+    since an earlier recovery.
     """
 
     def absences(self, job_ids: Collection[int]) -> Sequence[Absence]:
-        """Return the leases of these jobs whose process has no session, by job id.
+        """Return these jobs' leases whose worker has no database session, ordered by job ID.
 
-        Nothing is returned about a process that has lost its sessions to a restart or a failover,
-        or that never had one of its own, nor about a job that was recovered in the last hour.
+        Omit workers that lost their sessions to a database restart or failover, workers that never
+        had a dedicated session, and jobs that were recovered in the last hour.
         """
         ...
 
     def expire(self, absences: Sequence[Absence]) -> None:
-        """Let these leases expire now, unless they have had a heartbeat since they were seen."""
+        """Expire these leases now, unless they had a heartbeat after they were observed."""
         ...
 
     def expire_dropped(self, holder: Holder, held: Sequence[Lease]) -> None:
-        """Let the leases expire now that this process has taken, except those that it holds."""
+        """Expire the leases that the database has for `holder`, except those in `held`."""
         ...
 
 
 @dataclass(frozen=True, slots=True)
 class RetryResult:
-    """A dead job that is queued again in its pool, and the jobs to publish."""
+    """The pool of a retried job, and the (job ID, pool) pairs that the caller must publish."""
 
     pool: Pool
     jobs: tuple[tuple[int, Pool], ...]
 
 
 class DeadJobs(Protocol):
-    """What operators do with dead jobs; each action is recorded in the same transaction."""
+    """Operator actions on permanently failed jobs, each audited in the same transaction."""
 
     def retry(
         self, job_id: int, action: OperatorAction | None = None, *, from_start: bool = False
     ) -> RetryResult:
-        """Queue a dead job again, without starts and attempts, from its checkpoint or the start.
+        """Requeue a dead job and reset its failure counts; `from_start` clears its checkpoint.
 
-        It waits for its turn; the jobs to publish are those that were admitted meanwhile.
+        The job waits to be admitted like any other, so it may not be among the jobs to publish.
         Raises: NotFound when there is no such dead job; NotAllowedNow when its kind refuses.
         """
         ...
@@ -127,48 +132,49 @@ class DeadJobs(Protocol):
 
 
 class Due(Protocol):
-    """What the sweeper asks of the database."""
+    """The database operations of a sweep, the workers' periodic maintenance round."""
 
     def take_turn(self, holder: Holder, length: timedelta) -> bool:
-        """Take or keep the one sweeper's turn: a row that expires by the database clock."""
+        """Acquire or renew the exclusive right to sweep for `length`; return whether granted."""
         ...
 
     def admit(self, again: Collection[int] = ()) -> Sequence[tuple[int, Pool]]:
-        """Admit queued jobs whose turn it is, as many as there is room for.
+        """Admit the next waiting jobs, as far as each pool's limit of ready jobs allows.
 
-        Return the jobs to publish now, by id: those that were admitted, and of `again` those that
-        are admitted, due and not running.
+        Return the (job ID, pool) pairs to publish, ordered by ID: the newly admitted jobs, and any
+        jobs in `again` that are already admitted, due and not running.
         """
         ...
 
     def due_without_message(
         self, after: tuple[int, int] | None, count: int
     ) -> Sequence[tuple[int, Pool]]:
-        """Return admitted rows that are due, and running ones without a heartbeat for a lease.
+        """Return up to `count` jobs that should have a message, as (job ID, pool) pairs.
 
-        Interactive jobs come first, then lower ids, at most `count`, starting after the one in
-        `after` (pool rank, job id).
+        These are admitted jobs that are due, and running jobs whose lease has expired. They are
+        ordered by (pool rank, job ID), interactive first; `after` is that key of the previous
+        batch's last job.
         """
         ...
 
     def prune(self, length: timedelta = timedelta(0)) -> int:
-        """Delete what is older than its retention time, for this long; return how many rows.
+        """Spend about `length` deleting rows past their retention; return the number deleted.
 
         At least one batch of each kind is deleted.
         """
         ...
 
     def note_errors(self, errors: Mapping[str, str]) -> None:
-        """Store why chores of this sweep failed, by name; all others count as successful."""
+        """Store the errors of this sweep's tasks, by task name, and clear all other errors."""
         ...
 
     def epoch(self) -> str:
-        """Return the value that Redis must have; it never changes."""
+        """Return the epoch, a fixed random value whose absence from Redis reveals data loss."""
         ...
 
 
 class Publisher(Protocol):
-    """Publishing: the stream holds at most one live message a job."""
+    """Adds messages to the streams. A job has at most one live (unread or pending) message."""
 
     def publish(self, jobs: Sequence[tuple[int, Pool]]) -> int:
         """Add messages for jobs that have no live one; return how many were added.
@@ -180,67 +186,67 @@ class Publisher(Protocol):
 
 
 class Deliveries(Protocol):
-    """One consumer's end of one pool's stream."""
+    """Reads one pool's stream on behalf of one consumer."""
 
     def receive(self, count: int, block: timedelta) -> Sequence[Delivery]:
-        """Wait for new messages, at most count; empty when none came.
+        """Wait up to `block` for new messages, and return at most `count` of them.
 
-        Not safe to repeat: the messages of a lost reply stay pending under our name until they are
-        recovered.
+        Not idempotent: if the response is lost, its messages stay pending under this consumer until
+        they are recovered.
         """
         ...
 
     def pending(self, after: str, count: int) -> Sequence[PendingDelivery]:
         """List pending deliveries of all consumers after a message id, without claiming any.
 
-        Start with "0"; the end of the list is an empty answer.
+        Start with `after="0"`. An empty result marks the end of the list.
         """
         ...
 
     def claim(self, deliveries: Sequence[Delivery]) -> Sequence[Delivery]:
-        """Claim deliveries whose token is still the one seen; if two workers try, one wins."""
+        """Take over the deliveries whose token is unchanged; only one of two workers can win."""
         ...
 
 
 class Acknowledger(Protocol):
-    """Ends of deliveries; each does nothing unless the token is still ours."""
+    """Renews and ends deliveries, skipping any whose token shows that it was taken over."""
 
     def renew(self, tokens: Sequence[Token]) -> frozenset[str]:
-        """Set the entries that our token owns to idle 0; return the message ids renewed."""
+        """Reset the deliveries' idle time; return the IDs of the renewed messages."""
         ...
 
     def settle(self, deliveries: Sequence[Delivery]) -> int:
-        """Acknowledge and delete entries and forget them as live; return how many were ours."""
+        """Acknowledge and delete the messages; return how many this consumer still held."""
         ...
 
     def move(self, deliveries: Sequence[Delivery], pool: Pool) -> int:
-        """Publish again in the pool and settle the old entry in one step; return how many."""
+        """Atomically replace the messages with new ones in `pool`; return how many moved."""
         ...
 
     def dead_letter(self, delivery: Delivery, reason: str) -> bool:
-        """Add to the dead stream, then settle, in one step; False when not ours."""
+        """Atomically move a message to the dead-letter stream; return False if no longer held."""
         ...
 
 
 class StreamMaintenance(Protocol):
-    """What the sweeper asks of the stream, exactly and not by the clock."""
+    """The Redis operations of a sweep. They detect loss by inspection, not by timeouts."""
 
     def epoch(self) -> str | None:
-        """Return the value that Redis has, None if it lost everything."""
+        """Return the epoch stored in Redis, or None if Redis has lost its data."""
         ...
 
     def restore(self, epoch: str) -> None:
-        """Take the database's value; called after everything active was published."""
+        """Store the database's epoch in Redis. Call this after republishing the jobs."""
         ...
 
     def ensure_groups(self) -> None:
-        """Make the groups at 0 where they are absent; destroys nothing."""
+        """Create missing consumer groups at the start of their streams; delete nothing."""
         ...
 
     def delete_orphans(self) -> int:
-        """Delete entries at or before last-delivered-id that nobody has pending."""
+        """Delete entries that the group has read past but nobody holds; return how many."""
         ...
 
     def forget_consumers(self) -> Sequence[str]:
-        """Remove consumers that hold nothing, have been idle a day and whose name is free."""
+        """Remove unused consumers that hold nothing and were idle a day; return their names."""
         ...

@@ -1,6 +1,8 @@
-"""Settle: the outcome into the row, then the delivery.
+"""Record how runs of jobs ended, and acknowledge their Redis messages. Called by workers.
 
-If the row says what happens next, the delivery is settled; if it does not, it is left.
+To *settle* a run is to write its outcome, such as `Done`, to the job's row in PostgreSQL, and then
+to acknowledge its delivery (the stream message that the worker holds for the job). If the outcome
+cannot be written, the delivery stays pending, so that a worker can recover the job.
 """
 
 from collections.abc import Sequence
@@ -46,82 +48,84 @@ EVENTS: dict[type[Outcome], str] = {
 
 @dataclass(frozen=True, slots=True)
 class Ended:
-    """A run that is over."""
+    """A finished run of a job, waiting to be settled."""
 
     lease: Lease
-    """As after the last stored step, which may have ended the row already."""
+    """The lease, with the job as of its last saved step."""
     delivery: Delivery
     outcome: Outcome
 
     @property
     def is_in_row(self) -> bool:
-        """Whether the row says that the job is done."""
+        """Whether the last saved step already marked the job's row as done."""
         return self.lease.job.state is JobState.DONE
 
 
 def settle(ended: Sequence[Ended], *, jobs: Jobs, acks: Acknowledger) -> bool:
-    """Write all outcomes, then settle all deliveries whose row says what happens next.
+    """Write the runs' outcomes, then acknowledge the deliveries of the recorded runs.
 
-    Return whether that was all of them.
-    Raises: DatabaseUnavailable: nothing is known to be written; the call may be repeated.
-    While Redis is unavailable the deliveries stay pending; they are settled when found again.
+    Return False if a delivery was left pending, because its outcome was not written or Redis is
+    unavailable. Recovery finds such deliveries later.
+    Raises: DatabaseUnavailable. The outcomes may or may not be written; it is safe to retry.
     """
-    to_write = [e for e in ended if not e.is_in_row and not isinstance(e.outcome, Leave)]
-    ours = jobs.settle([(e.lease, e.outcome) for e in to_write]) if to_write else frozenset()
-    known = [e for e in ended if e.is_in_row or e.lease.job.id in ours]
+    to_write = [run for run in ended if not run.is_in_row and not isinstance(run.outcome, Leave)]
+    written_ids = (
+        jobs.settle([(run.lease, run.outcome) for run in to_write]) if to_write else frozenset()
+    )
+    recorded = [run for run in ended if run.is_in_row or run.lease.job.id in written_ids]
     log = structlog.get_logger().bind()
     with batched():
-        for end in ended:
-            _log_outcome(log, end, known=end.is_in_row or end.lease.job.id in ours)
+        for run in ended:
+            _log_outcome(log, run, is_recorded=run.is_in_row or run.lease.job.id in written_ids)
     try:
-        _settle_deliveries(known, acks)
-    except StreamUnavailable as silent:
-        structlog.get_logger().warning("deliveries.left", count=len(known), error=str(silent))
+        _settle_deliveries(recorded, acks)
+    except StreamUnavailable as error:
+        structlog.get_logger().warning("deliveries.left", count=len(recorded), error=str(error))
         return False
-    return len(known) == len(ended)
+    return len(recorded) == len(ended)
 
 
 def answer(refused: Sequence[tuple[Delivery, LeaseRefusal]], *, acks: Acknowledger) -> None:
-    """Do with each delivery that got no lease what its refusal asks for.
+    """Handle the deliveries whose job was not leased, according to the reason for refusal.
 
-    Raises: StreamUnavailable: what was not settled stays pending and is found again.
+    Raises: StreamUnavailable. Unhandled deliveries stay pending until recovery finds them.
     """
-    settled = []
+    to_acknowledge = []
     for delivery, refusal in refused:
         match ANSWERS[refusal.why]:
             case Answer.LEAVE:
                 pass
             case Answer.SETTLE:
-                settled.append(delivery)
+                to_acknowledge.append(delivery)
             case Answer.MOVE:
                 acks.move([delivery], refusal.pool or delivery.pool)
             case Answer.DEAD_LETTER:
                 acks.dead_letter(delivery, str(refusal.why))
-    if settled:
-        acks.settle(settled)
+    if to_acknowledge:
+        acks.settle(to_acknowledge)
 
 
-def _settle_deliveries(ended: Sequence[Ended], acks: Acknowledger) -> None:
-    settled = []
-    moved: dict[Pool, list[Delivery]] = {}
-    for end in ended:
-        match end.outcome:
+def _settle_deliveries(runs: Sequence[Ended], acks: Acknowledger) -> None:
+    to_acknowledge = []
+    to_republish: dict[Pool, list[Delivery]] = {}
+    for run in runs:
+        match run.outcome:
             case HandBack():
-                moved.setdefault(end.delivery.pool, []).append(end.delivery)
+                to_republish.setdefault(run.delivery.pool, []).append(run.delivery)
             case Dead(error):
-                acks.dead_letter(end.delivery, error)
+                acks.dead_letter(run.delivery, error)
             case _:
-                settled.append(end.delivery)
-    if settled:
-        acks.settle(settled)
-    for pool, deliveries in moved.items():
+                to_acknowledge.append(run.delivery)
+    if to_acknowledge:
+        acks.settle(to_acknowledge)
+    for pool, deliveries in to_republish.items():
         acks.move(deliveries, pool)
 
 
-def _log_outcome(log: Any, end: Ended, *, known: bool) -> None:
-    job = end.lease.job
-    event, reason = EVENTS[type(end.outcome)], _reason(end.outcome)
-    if not known and not isinstance(end.outcome, Leave):
+def _log_outcome(log: Any, run: Ended, *, is_recorded: bool) -> None:
+    job = run.lease.job
+    event, reason = EVENTS[type(run.outcome)], _outcome_reason(run.outcome)
+    if not is_recorded and not isinstance(run.outcome, Leave):
         event, reason = "lease.lost", "the row was leased again before the outcome was written"
     count("jobs", event.partition(".")[2], str(job.pool))
     log.info(
@@ -130,14 +134,14 @@ def _log_outcome(log: Any, end: Ended, *, known: bool) -> None:
         kind=job.kind,
         subject=job.subject,
         pool=str(job.pool),
-        consumer=end.lease.holder.consumer,
-        fence=end.lease.fence,
+        consumer=run.lease.holder.consumer,
+        fence=run.lease.fence,
         pages=job.pages,
         **({"reason": reason} if reason else {}),
     )
 
 
-def _reason(outcome: Outcome) -> str | None:
+def _outcome_reason(outcome: Outcome) -> str | None:
     match outcome:
         case Leave(why):
             return why

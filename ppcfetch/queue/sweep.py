@@ -1,8 +1,10 @@
-"""Sweep: publish jobs that should have a message and have none, and clean up.
+"""The sweep: a periodic maintenance round, run by one worker at a time.
 
-Redis knows exactly which jobs have a message, and the database which are due; how long a job has
-waited proves nothing. Chores are independent: an error ends one of them, not the round, and is
-stored until the chore succeeds again.
+A sweep consists of independent tasks called *chores*, such as publishing due jobs to Redis or
+pruning old rows. If a chore fails, the others still run, and its error is stored until it succeeds.
+
+Lost messages are found by comparing the due jobs in PostgreSQL with the messages in Redis. A long
+wait alone never causes a job to be published again.
 """
 
 from collections.abc import Callable, Collection, Iterator, Sequence
@@ -20,38 +22,42 @@ from ppcfetch.queue.ports import Due, Publisher, StreamMaintenance
 BATCH = 200
 RANKS = {Pool.INTERACTIVE: 0, Pool.BULK: 1}
 TURN_IN_ROUNDS = 2
+"""The right to sweep expires after this many sweep intervals without renewal."""
 JITTER = 0.1
-"""By which part the time between two rounds varies, so that processes do not sweep in step."""
+"""The sweep interval varies by this fraction, so that workers do not sweep in lockstep."""
 
 Schedule = Callable[[], int]
-"""Queues what is due by the time, such as fetches of outdated domains; returns how much."""
+"""A chore that handles work that has become due, such as checks, and returns a count."""
 
 
 @dataclass(frozen=True, slots=True)
 class SweepReport:
-    """How much each chore did. On a healthy system, those that repair something did nothing."""
+    """How many items each chore handled. On a healthy system, the repair chores report 0."""
 
     rebuilt: int = 0
     admitted: int = 0
     published: int = 0
     orphans: int = 0
     forgotten: int = 0
+    """Unused Redis consumers that were removed."""
     scheduled: int = 0
     messages: int = 0
+    """Notifications that were queued."""
     pruned: int = 0
     alerts: int = 0
     wordings: int = 0
 
 
 def nothing_scheduled() -> int:
-    """Request nothing: the schedule is off."""
+    """Do nothing; the default for optional chores."""
     return 0
 
 
 def longest_gap(every: timedelta) -> timedelta:
-    """Return how long it can take until the next sweep, even if the process that sweeps dies.
+    """Return the longest time between two sweeps, given the sweep interval `every`.
 
-    Its turn must expire, and after that another process must begin a round.
+    In the worst case the sweeping worker dies: its right to sweep must expire, and then another
+    worker must begin a round.
     """
     return every * (TURN_IN_ROUNDS + 1 + JITTER)
 
@@ -69,11 +75,12 @@ def sweep(  # noqa: PLR0913 - one for each chore
     judge_wordings: Schedule = nothing_scheduled,
     idle_chores: Callable[[], Collection[str]] = tuple,
 ) -> SweepReport | None:
-    """Do all chores, or return None if another process has the turn.
+    """Run all chores, or return None if another worker has the right to sweep.
 
-    The turn passes to another process if this one is silent for that long. `idle_chores` names
-    those that have nothing to do, and none while the error of any chore is stored.
-    Raises: DatabaseUnavailable when the database cannot even say whose turn it is.
+    `holder`, the calling worker, acquires or renews that right for the duration `turn`.
+    `idle_chores` names the chores to skip for lack of work; it must name none while any chore's
+    error is stored.
+    Raises: DatabaseUnavailable if the right to sweep cannot be determined.
     """
     if not due.take_turn(holder, turn):
         return None
@@ -91,16 +98,19 @@ def sweep(  # noqa: PLR0913 - one for each chore
         "messages": queue_messages,
         "pruned": partial(due.prune, turn / 4),
     }
-    idle = idle_chores()
-    results = {name: attempt(name, chore) for name, chore in chores.items() if name not in idle}
-    errors = {name: one for name, one in results.items() if isinstance(one, str)}
-    if errors or not idle:
+    skipped = idle_chores()
+    results = {name: attempt(name, chore) for name, chore in chores.items() if name not in skipped}
+    errors = {name: result for name, result in results.items() if isinstance(result, str)}
+    # If any chore was skipped, there are no stored errors to clear.
+    if errors or not skipped:
         due.note_errors(errors)
-    return SweepReport(**{name: one for name, one in results.items() if isinstance(one, int)})
+    return SweepReport(
+        **{name: result for name, result in results.items() if isinstance(result, int)}
+    )
 
 
 def attempt(chore: str, do: Callable[[], int | None]) -> int | str:
-    """Do a chore and return how much it did; if it fails, log the error and return it."""
+    """Run a chore and return its count. If it fails, log and return the error message."""
     try:
         return do() or 0
     except PpcFetchError as error:
@@ -112,21 +122,22 @@ def attempt(chore: str, do: Callable[[], int | None]) -> int | str:
 
 
 def admit(*, due: Due, publisher: Publisher, again: Collection[int] = ()) -> int:
-    """Admit waiting jobs and publish them; return how many messages were added.
+    """Release the next waiting jobs to the streams; return how many messages were added.
 
-    `again` are jobs that were requeued a moment ago. They could not be published before their old
-    messages were settled, so those that are already admitted are published now.
-    Raises: DatabaseUnavailable, StreamUnavailable: the next sweep publishes what was admitted.
+    `again` holds the IDs of jobs that were just requeued. They could not be published while their
+    old messages existed, so any that are already admitted are published now.
+    Raises: DatabaseUnavailable, StreamUnavailable. The next sweep then publishes admitted jobs.
     """
     admitted = due.admit(again)
     return publisher.publish(admitted) if admitted else 0
 
 
 def rebuild_after_loss(*, due: Due, publisher: Publisher, maintenance: StreamMaintenance) -> bool:
-    """Publish all due jobs if Redis has lost the database's epoch; return whether it had.
+    """Republish all due jobs if Redis has lost its data; return whether it had.
 
-    Any number of processes may do this at once: publishing is idempotent, nothing is deleted, and
-    the epoch is restored last, always to the database's value.
+    Both servers store the same random value, the epoch, so a mismatch reveals the loss. Concurrent
+    calls are safe: publishing is idempotent, nothing is deleted, and the epoch is restored last,
+    always to the database's value.
     """
     epoch = due.epoch()
     if maintenance.epoch() == epoch:
@@ -139,10 +150,10 @@ def rebuild_after_loss(*, due: Due, publisher: Publisher, maintenance: StreamMai
 
 def publish_due(due: Due, publisher: Publisher) -> int:
     """Publish the jobs that should have a message; return how many had none."""
-    return sum(publisher.publish(batch) for batch in _batches(due))
+    return sum(publisher.publish(batch) for batch in _due_job_batches(due))
 
 
-def _batches(due: Due) -> Iterator[Sequence[tuple[int, Pool]]]:
+def _due_job_batches(due: Due) -> Iterator[Sequence[tuple[int, Pool]]]:
     after: tuple[int, int] | None = None
     while batch := due.due_without_message(after, BATCH):
         yield batch

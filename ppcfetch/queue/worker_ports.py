@@ -1,4 +1,9 @@
-"""What a worker process may touch, and what a handler sees of the job it runs."""
+"""The dependencies ("ports") of a worker process, and its interface to job handlers.
+
+`ppcfetch.wiring.worker` builds `WorkerPorts` from real connections; tests use in-memory fakes. A
+handler runs one job under a lease, the worker's expiring right to that job, and saves its progress
+in steps. A sweep is the workers' periodic maintenance round, and a chore is one task in it.
+"""
 
 from collections.abc import Callable, Collection, Iterator, Mapping
 from dataclasses import dataclass
@@ -30,19 +35,19 @@ T = TypeVar("T")
 
 
 class Run(Protocol):
-    """One lease that a worker holds, as the handler sees it."""
+    """One execution of a leased job, as its handler sees it."""
 
     @property
     def lease(self) -> Lease:
-        """The lease as after the last stored step."""
+        """The lease, with the job as of its last saved step."""
         ...
 
     def check(self) -> None:
-        """Return while the lease may be relied on. Raises: LeaseLost."""
+        """Raise LeaseLost if the lease can no longer be relied on."""
         ...
 
     def advanced(self, job: Job) -> None:
-        """Note a stored step: the only sign of life that counts."""
+        """Report a saved step. Only this keeps the run from counting as stalled."""
         ...
 
 
@@ -51,25 +56,26 @@ Handler = Callable[[Run], Iterator[object]]
 
 
 def until_answered(run: Run, clock: Clock, write: Callable[[], T]) -> T:
-    """Repeat a fenced write while the database gives no answer and the lease may hold.
+    """Call `write`, retrying while the database is unavailable and the lease may be valid.
 
-    Raises: LeaseLost; NotYet when an operator has to help first; and what else the write raises.
+    `write` must itself verify the lease in the database.
+    Raises: LeaseLost; NotYet if the database needs an operator; any other error of `write`.
     """
     delay = FIRST_REPEAT_SECONDS
     while True:
         run.check()
         try:
             return write()
-        except (DatabaseFull, DatabaseUnfit) as lack:
-            reason = WaitReason.DISK_FULL if isinstance(lack, DatabaseFull) else None
-            raise NotYet(str(lack), retry_after=WAIT_FOR_SPACE, reason=reason) from lack
+        except (DatabaseFull, DatabaseUnfit) as error:
+            reason = WaitReason.DISK_FULL if isinstance(error, DatabaseFull) else None
+            raise NotYet(str(error), retry_after=WAIT_FOR_SPACE, reason=reason) from error
         except DatabaseUnavailable:
             clock.sleep(delay)
             delay = min(delay * 2, MAX_REPEAT_SECONDS)
 
 
 class Name(Protocol):
-    """The consumer name that a process owns, and its lock."""
+    """The lock on a worker's Redis consumer name, such as `bulk.1`."""
 
     def keep(self) -> None:
         """Renew the lock. Raises: NameLost when another process owns the name."""
@@ -82,14 +88,14 @@ class Name(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class WorkerPorts:
-    """All that a worker process may touch."""
+    """The storage interfaces, job handlers and callbacks that a worker process uses."""
 
     holder: Holder
     name: Name
     jobs: Jobs
     beat_jobs: Jobs
-    """With a connection of its own, as `renewing_acks` and `name`: neither a handler's statement
-    nor a blocking read can delay a heartbeat."""
+    """For heartbeats. Like `renewing_acks` and `name`, it uses a separate connection, so that
+    neither a handler's query nor a blocking read can delay a heartbeat."""
     deliveries: Deliveries
     acks: Acknowledger
     renewing_acks: Acknowledger
@@ -98,18 +104,20 @@ class WorkerPorts:
     maintenance: StreamMaintenance
     pauses: Pauses
     handlers: Mapping[str, Handler]
-    """By the kind of job."""
+    """The handler for each kind of job."""
     clock: Clock
     schedule: Schedule = nothing_scheduled
     queue_messages: Schedule = nothing_scheduled
+    """The chore that queues due notifications."""
     watch: Callable[[], None] | None = None
     """Looks for alarms after each sweep, in a thread of its own."""
     note_database: Callable[[str | None], None] = lambda _problem: None
-    """Is told after each round what was wrong with the database, None if it worked."""
+    """Called after each try to sweep, with the database's error message, or None on success."""
     update_alerts: Schedule = nothing_scheduled
     call_next: Callable[[], timedelta | None] | None = None
-    """Admits jobs whose permits are free; returns when to look again, None if nobody waits."""
+    """Wakes jobs waiting for the rate limit; returns the next poll's delay, None if none wait."""
     judge_wordings: Schedule = nothing_scheduled
+    """The chore that derives events from saved ads, such as changed offers."""
     hurry: Callable[[], object] = lambda: None
     """Tells handlers that the worker is stopping, so that they end long waits in time."""
     idle_chores: Callable[[], Collection[str]] = tuple
@@ -117,10 +125,10 @@ class WorkerPorts:
     is_first_start: bool = False
     """No worker has swept this database yet, so an empty Redis has lost nothing."""
     presence: Presence | None = None
-    """Without it, only time ends a lease."""
+    """Expires abandoned leases early. If None, leases expire only by timeout."""
     signs_of_life: SignsOfLife | None = None
-    """Without them, this worker takes no other for dead."""
+    """The workers' liveness keys in Redis. If None, this worker never declares another dead."""
     note_failure: Callable[[], None] = lambda: None
-    """Makes the end of this process count as a death, although its ports are closed in order."""
+    """Records this process's exit as a crash, even though its connections are closed cleanly."""
     log_in: Callable[[], None] = lambda: None
     """Tries a new connection to each server, and raises Unavailable if a server refuses it."""

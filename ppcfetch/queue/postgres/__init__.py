@@ -1,1 +1,1 @@
-"""Job rows: who may work on what; the truth. Start at `jobs`."""
+"""The queue's PostgreSQL storage, the source of truth for jobs and leases. Start at `jobs`."""

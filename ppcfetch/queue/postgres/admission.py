@@ -1,15 +1,14 @@
-"""Admission: which jobs may have a message next.
+"""Admission: choose fairly which queued jobs are published to the workers next.
 
-A queued job that is not admitted waits: it has no message, and no worker holds it. Up to `window`
-jobs of a pool are kept ready in the stream. The others have a turn, a number that the database
-draws whenever a job starts to wait (`next_turn` in the migrations): one more than the last job of
-the same requester, but never less than the turn that is being served. So requesters take turns, a
-thousand jobs of one person never delay the single job of another, and admission reads only the jobs
-that it admits, however many wait.
+Only an *admitted* job may have a message in Redis, and each pool keeps up to `window` such jobs
+ready. The others wait in the order of their *turn*, a number assigned when a job starts to wait
+(`next_turn` in the migrations). It is one more than the turn of the last job of the same
+*requester*, such as `user:7`, but never less than the turn being served. So requesters are served
+round-robin: one user's single job does not wait behind another's thousand. Admission reads only the
+jobs that it admits, however many wait.
 
-This shares out threads. A job that waits for the rate limit is admitted by `fetching.permits`.
-
-Admission takes and releases its lock in one round trip, so a frozen client cannot hold it.
+This divides up worker threads. Jobs that wait for the rate limit are admitted by
+`fetching.permits`.
 """
 
 from collections.abc import Collection, Sequence
@@ -25,26 +24,27 @@ from ppcfetch.queue.after_commit import or_at_the_next_sweep
 from ppcfetch.queue.postgres.crash_loops import RECENT_RECOVERIES
 
 WINDOW = 8
-"""The jobs of a pool that are ready in the stream and not leased yet, unless set otherwise."""
+"""The default number of jobs per pool that are ready in the stream but not yet leased."""
 
-_LOCK = 0x70706366
-"""Key of the advisory lock that keeps two processes from filling the same place."""
+_LOCK_KEY = 0x70706366
+"""The key of the advisory lock that keeps concurrent admissions from overfilling the window."""
 
 WAITS = b"""
 SELECT EXISTS (SELECT FROM jobs WHERE state = 'queued' AND NOT admitted AND NOT needs_permit) AS any
 """
 
-_ONE_BY_ONE = b"SELECT pg_advisory_xact_lock(%d);" % _LOCK
+_LOCK_ADMISSION = b"SELECT pg_advisory_xact_lock(%d);" % _LOCK_KEY
 
-_ADMITTED_AGAIN = b"""
+_SELECT_READY_JOBS = b"""
 SELECT id, pool FROM jobs
 WHERE id = ANY(CAST(%(ids)s AS bigint[])) AND state = 'queued' AND admitted
     AND due_at <= clock_timestamp()
 """
 
-# The chosen few are passed on as an array, because the planner expects a tenth of all rows from a
-# LIMIT that it does not know, and would read the whole table for them.
-# Suspects may wait for each other while threads are free, so they take no place in the window.
+# Fills each pool's window with the next due jobs, and returns a row for each admitted job.
+# The IDs are passed as an array, because the planner expects an unknown LIMIT to return a tenth of
+# all rows, and would scan the whole table. Jobs suspected of crashing workers do not count towards
+# the window, since they may wait for each other while threads are free.
 ADMIT = f"""
 WITH room AS MATERIALIZED (
     SELECT pools.pool, greatest(%(window)s - count(jobs.id) FILTER (
@@ -69,17 +69,17 @@ RETURNING id, pool
 
 
 def admit(engine: Engine, window: int, again: Collection[int] = ()) -> Sequence[tuple[int, Pool]]:
-    """Admit as many waiting jobs as there is room for; return them to be published.
+    """Admit waiting jobs until the window is full; return (job ID, pool) pairs to publish.
 
-    Jobs of `again` that are admitted and ready are returned as well.
+    The result also includes the jobs in `again` that are already admitted, queued and due.
     """
     with translated(), lent(engine) as raw:
-        rows = ask(raw, _ADMITTED_AGAIN, {"ids": list(again)}).fetchall() if again else []
+        rows = ask(raw, _SELECT_READY_JOBS, {"ids": list(again)}).fetchall() if again else []
         if any(row.any for row in ask(raw, WAITS, {})):
-            # One message, and so one transaction: a client that freezes cannot keep the lock.
+            # Lock, update and commit in one round trip, so a frozen client cannot keep the lock.
             cursor = ClientCursor(raw, row_factory=namedtuple_row)
             commit = b"" if raw.autocommit else b"; COMMIT"
-            cursor.execute(_ONE_BY_ONE + ADMIT + commit, {"window": window})
+            cursor.execute(_LOCK_ADMISSION + ADMIT + commit, {"window": window})
             cursor.nextset()
             rows += cursor.fetchall()
     return sorted({(row.id, Pool(row.pool)) for row in rows})

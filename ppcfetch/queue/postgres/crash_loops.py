@@ -1,6 +1,8 @@
-"""What a job's recent recoveries mean for it, as parts of statements about the table `jobs`.
+"""SQL fragments that detect jobs that keep crashing workers, for queries on the table `jobs`.
 
-Each saved step resets a job's starts, so only its recoveries show a crash loop that makes progress.
+A *suspect job* may crash workers: it lost its last worker before saving a step, or lost several
+lately. Each saved step resets a job's `starts`, so a crash loop that makes progress shows only in
+`recoveries`, which has a row for each takeover of an expired lease.
 """
 
 RECENT_RECOVERIES = """
@@ -16,8 +18,8 @@ jobs.fence > 1 AND (
     END FROM {RECENT_RECOVERIES}
 )
 """  # noqa: S608 -- our own text
-"""Whether the lease `asked` comes at most ten leases after a second recovery within an hour.
+"""True for ten lease periods after a job's second recovery within an hour.
 
-Suspects run one at a time, so innocent ones must be cleared soon. A job that crashes less often
-than that leaves its neighbours the time to save a step.
-"""
+The query must provide the requested lease as `asked`. A worker runs suspect jobs one at a time, so
+harmless jobs must be cleared soon. A job that crashes less often than this leaves the worker's
+other jobs time to save a step."""

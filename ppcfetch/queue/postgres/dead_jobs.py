@@ -1,4 +1,4 @@
-"""Dead jobs: queued again, or hidden from the lists."""
+"""Let operators retry dead (permanently failed) jobs, or hide them from the job lists."""
 
 from sqlalchemy import Engine, text
 from sqlalchemy.exc import IntegrityError
@@ -11,7 +11,7 @@ from ppcfetch.queue.ports import RetryResult
 from ppcfetch.queue.postgres.admission import admit_committed
 from ppcfetch.queue.postgres.kinds import Kinds
 
-_RETRY = text("""
+_REQUEUE_JOB = text("""
 UPDATE jobs SET state = 'queued', starts = 0, attempts = 0, due_at = clock_timestamp(),
     finished_at = NULL, discarded_at = NULL, admitted = false, searches = 0,
     checkpoint = CASE WHEN :from_start THEN '{}' ELSE checkpoint END
@@ -19,7 +19,7 @@ WHERE id = :id AND state = 'dead'
 RETURNING kind, pool
 """)
 
-_DISCARD = text("""
+_DISCARD_JOB = text("""
 UPDATE jobs SET discarded_at = clock_timestamp()
 WHERE id = :id AND state = 'dead' AND discarded_at IS NULL
 """)
@@ -38,18 +38,18 @@ class PostgresDeadJobs:
     def retry(
         self, job_id: int, action: OperatorAction | None = None, *, from_start: bool = False
     ) -> RetryResult:
-        """Queue a dead job again, if its kind agrees."""
+        """Requeue a dead job, unless the `reopened` hook of its kind refuses."""
         try:
             pool = self._retry(job_id, action, from_start=from_start)
         except IntegrityError:
-            # Someone requested the same thing at this moment; now its kind sees it.
+            # A concurrent request created the same work. On the second try, the hook sees it.
             pool = self._retry(job_id, action, from_start=from_start)
         return RetryResult(pool, admit_committed(self._engine, self._window))
 
     def discard(self, job_id: int, action: OperatorAction) -> bool:
-        """Hide a dead job; its state and what it belongs to stay as they are."""
+        """Hide a dead job, changing no state or related row; return False if already hidden."""
         with translated(), self._engine.begin() as connection:
-            if connection.execute(_DISCARD, {"id": job_id}).rowcount:
+            if connection.execute(_DISCARD_JOB, {"id": job_id}).rowcount:
                 note(connection, action, job_target(job_id))
                 return True
             if connection.scalar(_IS_DEAD, {"id": job_id}) is None:
@@ -58,8 +58,8 @@ class PostgresDeadJobs:
 
     def _retry(self, job_id: int, action: OperatorAction | None, *, from_start: bool) -> Pool:
         with translated(), self._engine.begin() as connection:
-            values = {"id": job_id, "from_start": from_start}
-            row = connection.execute(_RETRY, values).one_or_none()
+            parameters = {"id": job_id, "from_start": from_start}
+            row = connection.execute(_REQUEUE_JOB, parameters).one_or_none()
             if row is None:
                 raise NotFound(f"there is no dead job {job_id}")
             if row.kind in self._kinds:

@@ -1,9 +1,10 @@
-"""Job rows under the lease protocol: taken, renewed and settled by the database clock.
+"""Take, renew and end workers' leases on job rows, timed by the database clock.
 
-Every transaction locks job rows in the order of their ids, and the rows of their kinds after them.
+A lease is a worker's expiring right to run a job. Its random ID is stored in `jobs.request`, and
+every write must match that ID. Each lease also counts a *start*, which is refunded when the worker
+requeues the job, so a job that keeps crashing workers runs out of starts and becomes dead.
 
-Heartbeats skip locked rows, so that one stuck transaction cannot block all leases of a process. The
-fence covers the gap.
+To avoid deadlocks, every transaction locks job rows in ID order, and related rows after them.
 """
 
 from collections.abc import Collection, Mapping, Sequence
@@ -29,17 +30,19 @@ JOB_COLUMNS = (
     "id, kind, pool, subject, state, fence, starts, attempts, pages, task, checkpoint, error,"
     " wait_reason"
 )
-"""What `job_of` reads, for the select list of a statement."""
-_COLUMNS = ", ".join(f"jobs.{name}" for name in JOB_COLUMNS.split(", "))
+"""The columns that `job_of` needs."""
+_QUALIFIED_COLUMNS = ", ".join(f"jobs.{name}" for name in JOB_COLUMNS.split(", "))
 
-# A job of a kind that this worker does not run waits a minute without a message, so that it fills
-# no place among those that can run: it may have been written by a newer release.
-_TAKE = f"""
+# Leases the requested jobs where possible. Returns a row for each job that exists, with the result
+# in `verdict`: one of `_GRANTED_RESULTS`, or a key of `_REFUSALS`.
+# A job of an unknown kind may come from a newer release. It is postponed for a minute without a
+# message, so that it does not take the place of a job that can run.
+_TAKE_LEASES = f"""
 WITH asked AS (
     SELECT id, request
     FROM unnest(CAST(%(ids)s AS bigint[]), CAST(%(requests)s AS text[])) AS asked (id, request)
 ), found AS (
-    SELECT {_COLUMNS}, asked.request AS asked_request, jobs.taken_at,
+    SELECT {_QUALIFIED_COLUMNS}, asked.request AS asked_request, jobs.taken_at,
         {CRASHES_OFTEN} AS crashes_often,
         CASE
             WHEN jobs.request = asked.request THEN (
@@ -101,7 +104,7 @@ WITH asked AS (
         END
     FROM found
     WHERE jobs.id = found.id AND found.verdict = ANY(CAST(%(written)s AS text[]))
-    RETURNING {_COLUMNS}, found.verdict, found.recovered_from, found.crashes_often
+    RETURNING {_QUALIFIED_COLUMNS}, found.verdict, found.recovered_from, found.crashes_often
 )
 SELECT {JOB_COLUMNS}, verdict, recovered_from, crashes_often, NULL AS taken_at FROM taken
 UNION ALL
@@ -109,7 +112,7 @@ SELECT {JOB_COLUMNS}, verdict, recovered_from, crashes_often, taken_at FROM foun
 WHERE verdict <> ALL(CAST(%(written)s AS text[]))
 """.encode()  # noqa: S608 -- column names of our own
 
-_LEASED = frozenset({"free", "leased"})
+_GRANTED_RESULTS = frozenset({"free", "leased"})
 _REFUSALS = {
     "settled": RefusalReason.SETTLED,
     "other pool": RefusalReason.OTHER_POOL,
@@ -124,20 +127,20 @@ _REFUSALS = {
 
 @dataclass(frozen=True, slots=True)
 class Taker:
-    """Who asks for leases, and within which limits."""
+    """The worker that requests leases, and its limits."""
 
     holder: Holder
     pool: Pool
     limits: Limits
     runs: Collection[str]
-    """The kinds of jobs that it can run."""
+    """The kinds of jobs that the worker can run."""
     suspects: bool
-    """Whether it takes jobs whose last worker ended without a report."""
+    """Whether the worker accepts jobs that are suspected of crashing workers."""
 
 
 @dataclass(frozen=True, slots=True)
 class Answers:
-    """What became of each request, and which jobs died in this statement, as (kind, id)."""
+    """The lease or refusal for each job ID, and the (kind, ID) of each job that became dead."""
 
     by_job: dict[int, Lease | LeaseRefusal]
     died: Sequence[tuple[str, int]]
@@ -146,13 +149,13 @@ class Answers:
 def take_leases(
     raw: Raw, takings: Sequence[LeaseRequest], taker: Taker, *, kills: bool = False
 ) -> Answers:
-    """Answer each request, as the port's `Jobs.take_lease` says, in one statement.
+    """Grant or refuse each lease request in one statement; see `Jobs.take_lease`.
 
-    A job whose starts are used up is refused as such, and becomes dead only with `kills`: that
-    needs a transaction, since the end of a job may mean something to its kind.
+    A job without starts left is always refused, but is marked dead only if `kills` is true. The
+    caller then needs a transaction, in which to run the `ended` hook of the job's kind.
     """
     requests = {taking.job_id: taking.request for taking in takings}
-    values = {
+    parameters = {
         "ids": array(requests),
         "requests": array(requests.values()),
         "consumer": taker.holder.consumer,
@@ -164,15 +167,18 @@ def take_leases(
         "suspects": taker.suspects,
         "written": "{free,dies}" if kills else "{free}",
     }
-    rows = ask(raw, _TAKE, values).fetchall()
-    found = {row.id: _answer(row, taker.holder, requests[row.id]) for row in rows}
-    answers = {one: found.get(one) or LeaseRefusal(one, RefusalReason.UNKNOWN) for one in requests}
+    rows = ask(raw, _TAKE_LEASES, parameters).fetchall()
+    by_job = {row.id: _lease_or_refusal(row, taker.holder, requests[row.id]) for row in rows}
+    results = {
+        job_id: by_job.get(job_id) or LeaseRefusal(job_id, RefusalReason.UNKNOWN)
+        for job_id in requests
+    }
     died = [(row.kind, row.id) for row in rows if kills and row.verdict == "dies"]
-    return Answers(answers, died)
+    return Answers(results, died)
 
 
-def _answer(row: Any, holder: Holder, request: str) -> Lease | LeaseRefusal:
-    if row.verdict in _LEASED:
+def _lease_or_refusal(row: Any, holder: Holder, request: str) -> Lease | LeaseRefusal:
+    if row.verdict in _GRANTED_RESULTS:
         return Lease(job_of(row), row.fence, holder, request, row.recovered_from, row.crashes_often)
     starts = row.starts if row.verdict == "suspect" else 0
     leased_at = row.taken_at.timestamp() if row.taken_at else 0.0
@@ -198,9 +204,11 @@ def job_of(row: Any) -> Job:
     )
 
 
-# A row that another transaction has locked must not delay the heartbeats of the others: it counts
-# as held meanwhile. It is our own page write, which counts as a heartbeat, or the next round shows.
-_BEAT = text(f"""
+# Records a heartbeat, and returns the IDs of the jobs still held. A locked row is skipped and
+# counts as held, so that one stuck transaction cannot block all leases of a worker. Either the lock
+# is our own page write, which counts as a heartbeat, or the next heartbeat detects the loss. Until
+# then, writes under a lost lease are rejected anyway.
+_RENEW_LEASES = text(f"""
 WITH asked AS (
     SELECT * FROM unnest(CAST(:ids AS bigint[]), CAST(:requests AS text[])) AS asked (id, request)
 ), held AS (
@@ -218,7 +226,7 @@ WITH asked AS (
 SELECT id FROM held
 """)  # noqa: S608 -- our own text
 
-_REFUND = text("""
+_REFUND_STARTS = text("""
 WITH held AS (
     SELECT jobs.id
     FROM jobs
@@ -232,7 +240,7 @@ UPDATE jobs SET starts = greatest(jobs.starts - 1, 0), start_given_back = true
 FROM held WHERE jobs.id = held.id
 """)
 
-_ACTIVELY_HELD = text("""
+_SELECT_LEASED_JOBS = text("""
 SELECT id FROM jobs
 WHERE id = ANY(CAST(:ids AS bigint[])) AND state = 'running'
     AND beat_at > clock_timestamp() - CAST(:lease AS interval)
@@ -245,11 +253,11 @@ class PostgresJobs:
     def __init__(
         self, engine: Engine, limits: Limits, kinds: Kinds, *, runs: Collection[str]
     ) -> None:
-        """Keep what the ends of jobs mean, and the kinds that this worker can run."""
+        """`kinds` has the hooks for ended jobs; `runs` names the kinds this worker can run."""
         self._engine = engine
         self._limits = limits
         self._kinds = kinds
-        self._runs = runs
+        self._runnable_kinds = runs
 
     def take_lease(
         self,
@@ -259,40 +267,40 @@ class PostgresJobs:
         pool: Pool,
         suspects: bool = False,
     ) -> Mapping[int, Lease | LeaseRefusal]:
-        """Lease what may be leased, end what has used up its starts, refuse the rest."""
+        """Return a lease or refusal for each job ID; jobs with no starts left become dead."""
         if not takings:
             return {}
-        taker = Taker(holder, pool, self._limits, self._runs, suspects)
+        taker = Taker(holder, pool, self._limits, self._runnable_kinds, suspects)
         with translated(), lent(self._engine) as raw:
-            answers = take_leases(raw, takings, taker).by_job
-        used_up = [one for one in takings if _is_exhausted(answers[one.job_id])]
-        if used_up:
+            results = take_leases(raw, takings, taker).by_job
+        exhausted = [request for request in takings if _is_exhausted(results[request.job_id])]
+        if exhausted:
             with translated(), self._engine.begin() as connection:
                 with driver(connection) as raw:
-                    last = take_leases(raw, used_up, taker, kills=True)
-                tell_ended(connection, last.died, self._kinds)
-            answers |= last.by_job
-        return answers
+                    final = take_leases(raw, exhausted, taker, kills=True)
+                tell_ended(connection, final.died, self._kinds)
+            results |= final.by_job
+        return results
 
     def beat(self, leases: Sequence[Lease]) -> frozenset[int]:
-        """Renew all leases in one statement; a job that is not returned is lost."""
+        """Renew all leases in one statement; return the IDs of the jobs still held."""
         if not leases:
             return frozenset()
         with translated(), self._engine.begin() as connection:
-            return frozenset(connection.scalars(_BEAT, _fences(leases)))
+            return frozenset(connection.scalars(_RENEW_LEASES, _lease_parameters(leases)))
 
     def refund_starts(self, leases: Sequence[Lease]) -> None:
-        """Take back the start of each lease, at most once however often it is asked."""
+        """Refund the start of each lease. Repeated calls refund nothing more."""
         if not leases:
             return
         with translated(), self._engine.begin() as connection:
-            connection.execute(_REFUND, _fences(leases))
+            connection.execute(_REFUND_STARTS, _lease_parameters(leases))
 
     def settle(self, outcomes: Sequence[tuple[Lease, Outcome]]) -> frozenset[int]:
-        """Write the outcomes; an outcome that is there already counts as written."""
+        """Write the outcomes; return the IDs of the jobs written now or by an earlier try."""
         if not outcomes:
             return frozenset()
-        if not any(self._means_something(*each) for each in outcomes):
+        if not any(self._needs_end_hook(*pair) for pair in outcomes):
             with translated(), lent(self._engine) as raw:
                 return frozenset(row.id for row in settle_outcomes(raw, outcomes))
         with translated(), self._engine.begin() as connection:
@@ -303,23 +311,22 @@ class PostgresJobs:
         return frozenset(row.id for row in rows)
 
     def actively_held(self, job_ids: Collection[int]) -> frozenset[int]:
-        """Return the jobs that a living worker runs."""
+        """Return the IDs of the jobs that are running under an unexpired lease."""
         if not job_ids:
             return frozenset()
-        asked = {"ids": list(job_ids), "lease": self._limits.lease}
+        parameters = {"ids": list(job_ids), "lease": self._limits.lease}
         with translated(), self._engine.begin() as connection:
-            return frozenset(connection.scalars(_ACTIVELY_HELD, asked))
+            return frozenset(connection.scalars(_SELECT_LEASED_JOBS, parameters))
 
-    def _means_something(self, lease: Lease, outcome: Outcome) -> bool:
-        """Return whether the outcome ends a job whose kind wants to know."""
+    def _needs_end_hook(self, lease: Lease, outcome: Outcome) -> bool:
         return lease.job.kind in self._kinds and ends_job(outcome)
 
 
-def _is_exhausted(answer: Lease | LeaseRefusal) -> bool:
-    return isinstance(answer, LeaseRefusal) and answer.why is RefusalReason.EXHAUSTED
+def _is_exhausted(result: Lease | LeaseRefusal) -> bool:
+    return isinstance(result, LeaseRefusal) and result.why is RefusalReason.EXHAUSTED
 
 
-def _fences(leases: Sequence[Lease]) -> dict[str, list[int] | list[str]]:
+def _lease_parameters(leases: Sequence[Lease]) -> dict[str, list[int] | list[str]]:
     return {
         "ids": [lease.job.id for lease in leases],
         "requests": [lease.request for lease in leases],

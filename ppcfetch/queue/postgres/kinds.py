@@ -1,7 +1,10 @@
-"""What the queue offers to kinds of jobs: putting jobs in, storing steps, and hearing of ends.
+"""The queue's API for code that defines a kind of job: enqueue, promote, cancel, save progress.
 
-Everything happens in the transaction of the caller, together with the rows that the kind owns.
-Every transaction locks jobs first, by id, and the rows of their kinds after them.
+A job saves its progress in *steps*, each with a checkpoint to resume from, and only while its
+worker holds the job's lease. A kind can register hooks (`Kind`) that run when its jobs end.
+
+Job rows change in the same transaction as the rows that the kind owns. To avoid deadlocks, every
+transaction locks jobs first, in ID order, and the kind's rows after them.
 """
 
 import json
@@ -19,7 +22,9 @@ from ppcfetch.queue.job import NewJob
 from ppcfetch.queue.lease import Lease
 from ppcfetch.queue.worker_ports import Run, until_answered
 
-_PUT = text("""
+# Inserts jobs from a JSON array. Each requester's jobs get consecutive turns, which are positions
+# in the pool's round-robin order (see `admission`).
+_INSERT_JOBS = text("""
 WITH new AS MATERIALIZED (
     SELECT coalesce(id, nextval('jobs_id_seq')) AS id, kind, pool, subject, requester, task,
         checkpoint, max_searches
@@ -41,8 +46,8 @@ ORDER BY id
 RETURNING id
 """)
 
-# The time in the bulk pool must not count as a wait in the interactive one, which raises alarms.
-_PROMOTE = text("""
+# Resets `due_at`, or time spent in the bulk pool would raise alarms as a long interactive wait.
+_PROMOTE_JOB = text("""
 UPDATE jobs SET pool = 'interactive', needs_permit = false,
     due_at = CASE WHEN :keeps_backoff THEN greatest(due_at, clock_timestamp())
         ELSE clock_timestamp() END,
@@ -52,7 +57,7 @@ UPDATE jobs SET pool = 'interactive', needs_permit = false,
 WHERE id = :id AND state = 'queued' AND (pool = 'bulk' OR due_at > clock_timestamp())
 """)
 
-_CANCEL = text("""
+_CANCEL_JOBS = text("""
 WITH active AS (
     SELECT id FROM jobs
     WHERE id = ANY(CAST(:ids AS bigint[])) AND state IN ('queued', 'running')
@@ -74,11 +79,10 @@ SET checkpoint = %(checkpoint)s,
     finished_at = CASE WHEN %(ended)s THEN clock_timestamp() END
 WHERE id = %(job)s AND request = %(request)s AND pages = %(pages)s AND state = 'running'
 """
-"""Store a checkpoint under a lease, with the values of `step`.
+"""Stores a checkpoint under a lease; `step` builds the parameters.
 
-If no row is changed, the job is no longer as the lease knows it: either this very step was stored
-before and only its answer was lost (`STORED_BEFORE`), or the lease is lost.
-"""
+If no row changes, either an earlier try stored this step and its response was lost (`STORED_BEFORE`
+tests that), or the lease is lost."""
 
 STORED_BEFORE = b"""
 SELECT id FROM jobs WHERE id = %(job)s AND request = %(request)s AND pages = %(pages)s + 1
@@ -86,47 +90,50 @@ SELECT id FROM jobs WHERE id = %(job)s AND request = %(request)s AND pages = %(p
 
 
 class Kind(Protocol):
-    """What the end of a job means to other rows."""
+    """Hooks that keep a job kind's own rows consistent with the state of its jobs."""
 
     def ended(self, connection: Connection, job_ids: Sequence[int]) -> None:
-        """Update what belongs to jobs that are done, dead or cancelled, in their transaction."""
+        """Handle jobs that became done, dead or cancelled in this transaction."""
         ...
 
     def reopened(self, connection: Connection, job_id: int) -> None:
-        """Update what belongs to a dead job that is retried. Raises: NotAllowedNow."""
+        """Handle the retry of a dead job, or raise NotAllowedNow to refuse it."""
         ...
 
 
 Kinds = Mapping[str, Kind]
-"""The kinds whose ends mean something, by name; any other kind only runs."""
+"""Hooks by kind name. A kind that needs no hooks has no entry."""
 
 
 def put(connection: Connection, jobs: Iterable[NewJob]) -> Sequence[int]:
-    """Queue jobs, each at the end of its requester's line; return their ids.
+    """Enqueue jobs, each behind the other jobs of its requester; return their IDs.
 
     Nothing is published: call `admit` after the commit, or leave it to the next sweep.
     """
-    rows = [{**_columns(job), "pool": job.pool.value} for job in jobs]
-    return connection.scalars(_PUT, {"jobs": json.dumps(rows)}).all()
+    rows = [{**_job_columns(job), "pool": job.pool.value} for job in jobs]
+    return connection.scalars(_INSERT_JOBS, {"jobs": json.dumps(rows)}).all()
 
 
 def promote(
     connection: Connection, job_id: int, requester: str, *, keeps_backoff: bool = False
 ) -> None:
-    """Make a queued job interactive, and by default due now, for someone who waits for it."""
-    values = {"id": job_id, "requester": requester, "keeps_backoff": keeps_backoff}
-    connection.execute(_PROMOTE, values)
+    """Move a queued job to the interactive pool, because a user is waiting for it.
+
+    The job becomes due immediately, unless `keeps_backoff` preserves its retry delay.
+    """
+    parameters = {"id": job_id, "requester": requester, "keeps_backoff": keeps_backoff}
+    connection.execute(_PROMOTE_JOB, parameters)
 
 
 def cancel(connection: Connection, job_ids: Collection[int], kinds: Kinds) -> bool:
-    """End jobs that are queued or running; return whether there were any."""
-    rows = connection.execute(_CANCEL, {"ids": list(job_ids)}).all()
+    """Cancel the given jobs that are queued or running; return whether there were any."""
+    rows = connection.execute(_CANCEL_JOBS, {"ids": list(job_ids)}).all()
     tell_ended(connection, ((row.kind, row.id) for row in rows), kinds)
     return bool(rows)
 
 
 def tell_ended(connection: Connection, ended: Iterable[tuple[str, int]], kinds: Kinds) -> None:
-    """Report to each kind which of its jobs have ended in this transaction."""
+    """Call each kind's `ended` hook, given the (kind, job ID) pairs that have just ended."""
     by_kind = defaultdict(list)
     for kind, job_id in ended:
         by_kind[kind].append(job_id)
@@ -135,7 +142,7 @@ def tell_ended(connection: Connection, ended: Iterable[tuple[str, int]], kinds: 
 
 
 def step(lease: Lease, checkpoint: Mapping[str, Any], *, ended: bool) -> dict[str, Any]:
-    """Return the values of `STEP` and `STORED_BEFORE`."""
+    """Return the SQL parameters for `STEP` and `STORED_BEFORE`."""
     return {
         "job": lease.job.id,
         "request": lease.request,
@@ -146,7 +153,7 @@ def step(lease: Lease, checkpoint: Mapping[str, Any], *, ended: bool) -> dict[st
 
 
 class Steps:
-    """Stores the steps of jobs of any kind."""
+    """Saves the progress of running jobs, for handlers of any kind."""
 
     def __init__(self, engine: Engine, clock: Clock, kinds: Kinds) -> None:
         self._engine = engine
@@ -161,10 +168,10 @@ class Steps:
         write: Callable[[Connection], object] = lambda _connection: None,
         ended: bool = False,
     ) -> None:
-        """Store a checkpoint together with what `write` stores, or neither.
+        """Store a checkpoint and call `write` in one transaction; `ended` marks the job done.
 
-        With `ended` the job is done. While the database gives no answer the step is repeated; it is
-        never stored twice. Raises: LeaseLost when another worker has the job.
+        The step is retried while the database is unavailable, but is never stored twice.
+        Raises: LeaseLost if the job was cancelled or another worker has it.
         """
         until_answered(run, self._clock, lambda: self._save(run.lease, checkpoint, write, ended))
         run.advanced(run.lease.job.advanced(checkpoint, ended=ended))
@@ -174,21 +181,21 @@ class Steps:
         lease: Lease,
         checkpoint: Mapping[str, Any],
         write: Callable[[Connection], object],
-        ended: bool,  # noqa: FBT001 -- of `save`
+        ended: bool,  # noqa: FBT001 -- passed on by `save`
     ) -> None:
-        values = step(lease, checkpoint, ended=ended)
+        parameters = step(lease, checkpoint, ended=ended)
         with translated(), self._engine.begin() as connection:
             with driver(connection) as raw:
-                stored = ask(raw, STEP, values).rowcount == 1
-                if not stored and ask(raw, STORED_BEFORE, values).fetchone() is None:
+                is_stored = ask(raw, STEP, parameters).rowcount == 1
+                if not is_stored and ask(raw, STORED_BEFORE, parameters).fetchone() is None:
                     raise LeaseLost(f"job {lease.job.id} has been leased again or cancelled")
-            if stored:
+            if is_stored:
                 write(connection)
                 if ended:
                     tell_ended(connection, [(lease.job.kind, lease.job.id)], self._kinds)
 
 
-def _columns(job: NewJob) -> dict[str, Any]:
+def _job_columns(job: NewJob) -> dict[str, Any]:
     return {
         "id": job.id,
         "kind": job.kind,

@@ -1,4 +1,8 @@
-"""Settle: outcomes of runs written into job rows, each under its lease."""
+"""Write the outcomes of job runs, such as done or retry later, to the `jobs` table.
+
+`PostgresJobs.settle` calls this for a batch of runs. A row changes only if its `request` column
+still holds the ID of the worker's lease, so a worker that has lost a job cannot overwrite it.
+"""
 
 import json
 from collections.abc import Mapping, Sequence
@@ -23,9 +27,10 @@ from ppcfetch.queue.outcome import (
     WaitForPermit,
 )
 
-# `found` shows the newest versions of the rows, locked in id order. A row that has our request id
-# and the state that we bring was written by us, and only the answer was lost.
-_SETTLE = b"""
+# Applies one `_RowChange` per job, passed as parallel arrays. `found` locks the current rows in ID
+# order. A row that already has our lease ID and the new state was written by an earlier try whose
+# response was lost, so it is returned but not updated again.
+_WRITE_OUTCOMES = b"""
 WITH told AS (
     SELECT * FROM unnest(
         CAST(%(ids)s AS bigint[]), CAST(%(requests)s AS text[]), CAST(%(states)s AS text[]),
@@ -65,31 +70,33 @@ FROM found WHERE old_state IN ('running', state)
 """
 
 
-class _Change(NamedTuple):
+class _RowChange(NamedTuple):
     """What an outcome changes in the job's row."""
 
     state: JobState
     pool: Pool | None = None
-    """None leaves it."""
+    """The new pool; None keeps the current pool."""
     delay: timedelta = timedelta(0)
     attempts: int = 0
-    """Added to the row's."""
+    """The number to add to the job's failed attempts."""
     error: str | None = None
     waits: bool = False
-    """Whether it has to be admitted again; unless it needs a permit, it draws a new turn."""
+    """Whether the job must wait for admission to the stream again; see `admission`."""
     needs_permit: bool = False
+    """Whether the job waits for the rate limit. Other waiting jobs lose their queue position."""
     checkpoint: Mapping[str, object] | None = None
     needs_consent: bool = False
+    """Whether the job stopped at its spending limit, so a user must agree to continue."""
     reason: WaitReason | None = None
 
 
 def settle_outcomes(raw: Raw, outcomes: Sequence[tuple[Lease, Outcome]]) -> Sequence[Any]:
-    """Write the outcomes in one statement.
+    """Write the outcomes in one statement; return a row for each job whose lease matched.
 
-    Return the rows that are still ours, with `id`, `kind` and `has_ended`. Starts are given back
-    where a job is queued again.
+    Rows have `id`, `kind` and `has_ended`, which says whether this call ended the job. A requeued
+    job has its `starts` decremented, because that count is meant to reveal only crashes and hangs.
     """
-    changes = [_change(outcome) for _, outcome in outcomes]
+    changes = [_row_change(outcome) for _, outcome in outcomes]
     columns: dict[str, Sequence[str | int | None]] = {
         "ids": [lease.job.id for lease, _ in outcomes],
         "requests": [lease.request for lease, _ in outcomes],
@@ -107,34 +114,34 @@ def settle_outcomes(raw: Raw, outcomes: Sequence[tuple[Lease, Outcome]]) -> Sequ
             for change in changes
         ],
     }
-    values = {name: array(column) for name, column in columns.items()}
-    return ask(raw, _SETTLE, values).fetchall()
+    parameters = {name: array(column) for name, column in columns.items()}
+    return ask(raw, _WRITE_OUTCOMES, parameters).fetchall()
 
 
 def ends_job(outcome: Outcome) -> bool:
-    """Return whether a job with this outcome is not queued again."""
-    return _change(outcome).state is not JobState.QUEUED
+    """Return whether the outcome ends the job instead of requeuing it."""
+    return _row_change(outcome).state is not JobState.QUEUED
 
 
-def _change(outcome: Outcome) -> _Change:
+def _row_change(outcome: Outcome) -> _RowChange:
     match outcome:
         case RetryLater(delay, error, reason):
-            return _Change(
+            return _RowChange(
                 JobState.QUEUED, delay=delay, attempts=1, error=error, waits=True, reason=reason
             )
         case Stopped(error) | Rest(error=error, needs_consent=True):
-            return _Change(JobState.CANCELLED, error=error, needs_consent=True)
+            return _RowChange(JobState.CANCELLED, error=error, needs_consent=True)
         case Rest(delay, error, reason=reason):
-            return _Change(JobState.QUEUED, delay=delay, error=error, waits=True, reason=reason)
+            return _RowChange(JobState.QUEUED, delay=delay, error=error, waits=True, reason=reason)
         case WaitForPermit(checkpoint):
-            return _Change(JobState.QUEUED, waits=True, needs_permit=True, checkpoint=checkpoint)
+            return _RowChange(JobState.QUEUED, waits=True, needs_permit=True, checkpoint=checkpoint)
         case HandBack():
-            return _Change(JobState.QUEUED)
+            return _RowChange(JobState.QUEUED)
         case Spill():
-            return _Change(JobState.QUEUED, pool=Pool.BULK, waits=True)
+            return _RowChange(JobState.QUEUED, pool=Pool.BULK, waits=True)
         case Dead(error):
-            return _Change(JobState.DEAD, error=error)
+            return _RowChange(JobState.DEAD, error=error)
         case Done():
-            return _Change(JobState.DONE)
+            return _RowChange(JobState.DONE)
         case Leave(why):
             raise ValueError(f"a lease that is left has no outcome to write: {why}")

@@ -1,6 +1,7 @@
-"""Pauses of pools: one row while a pool is paused.
+"""Store operators' pauses of worker pools, with one row for each paused pool.
 
-A timed pause is over at its `ends_at`. A sweep deletes the row afterwards, and records the end.
+A timed pause stops applying at its `ends_at`. The workers' periodic sweep deletes the row later,
+and records the end in the audit log.
 """
 
 from datetime import timedelta
@@ -12,12 +13,12 @@ from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.pool import Pool
 from ppcfetch.queue.pause import Pause
 
-_OF = text("""
+_SELECT_PAUSE = text("""
 SELECT paused_at, paused_by, reason, ends_at FROM pauses
 WHERE pool = :pool AND (ends_at IS NULL OR ends_at > now())
 """)
 
-_PAUSE = text("""
+_UPSERT_PAUSE = text("""
 INSERT INTO pauses (pool, paused_at, paused_by, reason, ends_at)
 VALUES (:pool, clock_timestamp(), :by, :reason, clock_timestamp() + CAST(:length AS interval))
 ON CONFLICT (pool) DO UPDATE SET ends_at = excluded.ends_at, paused_by = excluded.paused_by,
@@ -25,11 +26,12 @@ ON CONFLICT (pool) DO UPDATE SET ends_at = excluded.ends_at, paused_by = exclude
 WHERE pauses.ends_at IS DISTINCT FROM excluded.ends_at
 """)
 
-_RESUME = text("DELETE FROM pauses WHERE pool = :pool")
+_DELETE_PAUSE = text("DELETE FROM pauses WHERE pool = :pool")
 
-_END_EXPIRED = text("DELETE FROM pauses WHERE ends_at <= now() RETURNING pool, paused_by")
+_DELETE_EXPIRED = text("DELETE FROM pauses WHERE ends_at <= now() RETURNING pool, paused_by")
 
-# `db go-live` names a backup as its target if it ends a drill, which has held both pools.
+# A drill (a restore rehearsal) suspends both pools. When `db go-live` ends a drill, its audit entry
+# has a backup as its target, instead of 'database'.
 _WAS_PAUSED = text("""
 SELECT EXISTS (
     SELECT FROM pauses
@@ -43,13 +45,13 @@ SELECT EXISTS (
 
 
 def read_pause(connection: Connection, pool: Pool) -> Pause | None:
-    """Return who has paused a pool; None if it is not paused."""
-    row = connection.execute(_OF, {"pool": str(pool)}).one_or_none()
+    """Return a pool's current pause, or None if the pool is not paused."""
+    row = connection.execute(_SELECT_PAUSE, {"pool": str(pool)}).one_or_none()
     return None if row is None else Pause(pool, *row)
 
 
 def _end_expired(connection: Connection) -> None:
-    for row in connection.execute(_END_EXPIRED).all():
+    for row in connection.execute(_DELETE_EXPIRED).all():
         action = OperatorAction(row.paused_by, Action.RESUME, "the timed pause ended by itself")
         note(connection, action, pool_target(Pool(row.pool)))
 
@@ -61,41 +63,44 @@ class PostgresPauses:
         self._engine = engine
 
     def pause_of(self, pool: Pool) -> Pause | None:
-        """Read the pool's row by its key."""
+        """Return a pool's current pause, or None."""
         with translated(), self._engine.begin() as connection:
             return read_pause(connection, pool)
 
     def was_paused(self, pool: Pool, within: timedelta) -> bool:
-        """Return whether a pool is paused, or was paused or in a drill at most so long ago."""
-        values = {"pool": str(pool), "target": pool_target(pool), "within": within}
+        """Return whether a pool is paused, or was paused or in a drill in the last `within`."""
+        parameters = {"pool": str(pool), "target": pool_target(pool), "within": within}
         with translated(), self._engine.begin() as connection:
-            return bool(connection.scalar(_WAS_PAUSED, values))
+            return bool(connection.scalar(_WAS_PAUSED, parameters))
 
     def pause(self, pool: Pool, action: OperatorAction, length: timedelta | None = None) -> bool:
-        """Pause a pool for `length` from now, or without an end; a current pause gets that end."""
+        """Pause a pool for `length`, or indefinitely; return False if nothing changed.
+
+        If the pool is already paused, its pause gets the new end time.
+        """
         with translated(), self._engine.begin() as connection:
             _end_expired(connection)
-            values = {
+            parameters = {
                 "pool": str(pool),
                 "by": action.who,
                 "reason": action.reason,
                 "length": length,
             }
-            if not connection.execute(_PAUSE, values).rowcount:
+            if not connection.execute(_UPSERT_PAUSE, parameters).rowcount:
                 return False
             note(connection, action, pool_target(pool))
             return True
 
     def resume(self, pool: Pool, action: OperatorAction) -> bool:
-        """Delete the pool's row."""
+        """End a pool's pause; return False if the pool was not paused."""
         with translated(), self._engine.begin() as connection:
             _end_expired(connection)
-            if not connection.execute(_RESUME, {"pool": str(pool)}).rowcount:
+            if not connection.execute(_DELETE_PAUSE, {"pool": str(pool)}).rowcount:
                 return False
             note(connection, action, pool_target(pool))
             return True
 
     def end_expired(self) -> None:
-        """Delete the pauses whose time is up, which release 0.9.0 would take for endless."""
+        """Delete expired pauses, which release 0.9.0 would treat as indefinite."""
         with translated(), self._engine.begin() as connection:
             _end_expired(connection)

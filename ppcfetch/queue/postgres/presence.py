@@ -1,11 +1,11 @@
-"""Evidence that a worker's process is gone: none of its database sessions is left.
+"""Detect dead workers by their missing database sessions, and expire their job leases early.
 
 Every session of a worker holds the same shared advisory lock. PostgreSQL releases it when the last
-socket closes, which the kernel does for a killed process and not for a slow or frozen one.
+socket closes, which the kernel does for a killed process but not for a slow or frozen one.
 
-A restart or failover also releases all locks. A missing lock therefore counts only on the server
-on which the worker held it, and only if that server has not crashed since it last heard from the
-worker. Behind a pooler a session belongs to nobody, so no lock is taken.
+A restart or failover also releases all locks. A missing lock therefore counts only on the server on
+which the worker held it, and only if that server has not crashed since the worker's last heartbeat.
+Behind a connection pooler, clients share sessions, so no lock is taken.
 """
 
 from collections.abc import Collection, Sequence
@@ -25,10 +25,11 @@ from ppcfetch.queue.postgres.crash_loops import RECENT_RECOVERIES
 LOCKED_ON = (
     "CASE current_setting('ppcfetch.present', true) WHEN 'on' THEN pg_postmaster_start_time() END"
 )
-"""The start of this server if this session holds its worker's lock, else null."""
+"""SQL for the server's start time if this session holds its worker's lock, else NULL."""
 
-# A time limit for idle sessions that is shorter than a lease would make a frozen worker look dead.
-_LOCK = b"""
+# Takes the lock and flags the session. Also raises a short `idle_session_timeout` to the lease
+# period, because closing its idle sessions would make a frozen worker look dead.
+_TAKE_PRESENCE_LOCK = b"""
 SELECT set_config('ppcfetch.present', 'on', false), (
     SELECT set_config(name, CAST(%(lease_ms)s AS text), false) FROM pg_settings
     WHERE name = 'idle_session_timeout' AND CAST(setting AS bigint) BETWEEN 1 AND %(lease_ms)s
@@ -36,12 +37,12 @@ SELECT set_config('ppcfetch.present', 'on', false), (
 WHERE pg_try_advisory_lock_shared(%(key)s)
     AND has_table_privilege('pg_catalog.pg_locks', 'SELECT')
 """
-# Otherwise a session notices its closed socket only after its statement. Not on every platform.
+# Lets a session notice a closed socket during a statement. Not every platform supports this.
 _WATCH_SOCKET = b"SET client_connection_check_interval = '500ms'"
 
-# After the crash of one session PostgreSQL ends all others and keeps its start time, but it resets
-# its statistics.
-_SESSIONS = b"""
+# When one session crashes, PostgreSQL ends all others but keeps its start time. Only the reset of
+# its statistics reveals the crash.
+_SELECT_LOCK_HOLDERS = b"""
 SELECT pg_postmaster_start_time() AS started_at,
     (SELECT stats_reset FROM pg_stat_bgwriter) AS reset_at,
     ARRAY(
@@ -50,25 +51,25 @@ SELECT pg_postmaster_start_time() AS started_at,
     ) AS keys
 """
 
-# A job that is lost again without progress waits for its lease, or a crash loop would use up its
-# starts in seconds.
-_MAY_EXPIRE_EARLY = """
+# Matches the jobs whose lease may expire early. A job that loses another worker without making
+# progress must wait out its lease, or a crash loop would use up its allowed starts in seconds.
+_EXPIRABLE_SQL = """
 state = 'running' AND process_fence = fence AND (starts = 0 OR starts = 1 AND NOT EXISTS (
     SELECT FROM recoveries WHERE job_id = jobs.id AND recoveries.request = jobs.request
 )) AND kind <> ALL(CAST(%(sending)s AS text[]))
 """
 
-# Nor does progress make a crash loop fast: other jobs need the time between two crashes.
-_HOLDERS = f"""
+# Omits recently recovered jobs even if they made progress: other jobs need time between crashes.
+_SELECT_EXPIRABLE_LEASES = f"""
 SELECT id, holder, request, beat_at, process_key, server_started_at,
     beat_at <= clock_timestamp() - CAST(%(lease)s AS interval) AS is_expired
 FROM jobs
-WHERE id = ANY(CAST(%(ids)s AS bigint[])) AND server_started_at IS NOT NULL AND {_MAY_EXPIRE_EARLY}
+WHERE id = ANY(CAST(%(ids)s AS bigint[])) AND server_started_at IS NOT NULL AND {_EXPIRABLE_SQL}
     AND NOT EXISTS (SELECT FROM {RECENT_RECOVERIES})
 ORDER BY id
 """.encode()  # noqa: S608 -- our own text
 
-_EXPIRE = b"""
+_EXPIRE_LEASES = b"""
 UPDATE jobs SET beat_at = least(beat_at, clock_timestamp() - CAST(%(lease)s AS interval))
 WHERE id = ANY(ARRAY(
     SELECT id FROM jobs JOIN unnest(
@@ -79,11 +80,11 @@ WHERE id = ANY(ARRAY(
 ))
 """
 
-_EXPIRE_DROPPED = f"""
+_EXPIRE_DROPPED_LEASES = f"""
 UPDATE jobs SET beat_at = clock_timestamp() - CAST(%(lease)s AS interval)
 WHERE id = ANY(ARRAY(
     SELECT id FROM jobs
-    WHERE admitted AND process_key = %(key)s AND {_MAY_EXPIRE_EARLY}
+    WHERE admitted AND process_key = %(key)s AND {_EXPIRABLE_SQL}
         AND beat_at > clock_timestamp() - CAST(%(lease)s AS interval)
         AND (id, request) NOT IN (
             SELECT * FROM unnest(CAST(%(ids)s AS bigint[]), CAST(%(requests)s AS text[]))
@@ -100,7 +101,7 @@ def key_of(process: str) -> int:
 
 def show_presence(engine: Engine, process: str, lease: timedelta) -> None:
     """Make every connection that the engine opens from now on hold the lock of the process."""
-    values = {"key": key_of(process), "lease_ms": round(lease / timedelta(milliseconds=1))}
+    parameters = {"key": key_of(process), "lease_ms": round(lease / timedelta(milliseconds=1))}
 
     def lock(connection: GuardedConnection, _record: object) -> None:
         if connection.is_pooled:
@@ -109,7 +110,7 @@ def show_presence(engine: Engine, process: str, lease: timedelta) -> None:
         try:
             with impatient(connection):
                 with suppress(psycopg.errors.InsufficientPrivilege):
-                    connection.execute(_LOCK, values)
+                    connection.execute(_TAKE_PRESENCE_LOCK, parameters)
                 with suppress(psycopg.errors.InvalidParameterValue):
                     connection.execute(_WATCH_SOCKET)
         except psycopg.Error:
@@ -122,26 +123,32 @@ def show_presence(engine: Engine, process: str, lease: timedelta) -> None:
 
 @dataclass(frozen=True, slots=True)
 class Sessions:
-    """Which processes are connected to a server, and since when it has dropped nobody."""
+    """A snapshot of the lock keys of the workers that are connected to the database server.
+
+    `started_at` is the server's start, and `reset_at` its last statistics reset, a sign of a crash.
+    """
 
     started_at: datetime
     reset_at: datetime | None
     keys: frozenset[int]
 
     def lacks(self, key: int, *, locked_on: datetime | None, heard_at: datetime | None) -> bool:
-        """Return whether a process has lost its lock, and the server is not the cause.
+        """Return whether a worker's lock is gone, and no server restart or crash explains that.
 
-        `locked_on` is the start of the server on which the process held the lock at `heard_at`.
-        Without `heard_at`, a crash of the server is not ruled out.
+        `heard_at` is when the worker last held the lock, and `locked_on` is the server's start time
+        as recorded then. If `heard_at` is None, server crashes are ignored.
         """
         has_crashed = bool(heard_at and self.reset_at and self.reset_at >= heard_at)
         return locked_on == self.started_at and not has_crashed and key not in self.keys
 
 
 def read_sessions(raw: Raw) -> Sessions | None:
-    """Return who is connected, None if our login may not know. Read the workers' rows before."""
+    """Return the connected workers, or None if this login may not read the locks.
+
+    Read the workers' rows first, or a worker that connects in between would seem to be gone.
+    """
     try:
-        (row,) = ask(raw, _SESSIONS, {}).fetchall()
+        (row,) = ask(raw, _SELECT_LOCK_HOLDERS, {}).fetchall()
     except psycopg.errors.InsufficientPrivilege:
         return None
     return Sessions(row.started_at, row.reset_at, frozenset(row.keys))
@@ -151,16 +158,16 @@ class PostgresPresence:
     """The port `ppcfetch.queue.ports.Presence` on PostgreSQL."""
 
     def __init__(self, engine: Engine, limits: Limits, *, sending: Collection[str] = ()) -> None:
-        """Keep the kinds of jobs that send mail or webhooks, whose leases never end early."""
+        """`sending` names the job kinds that send mail or webhooks; they never expire early."""
         self._sending = array(sending)
         self._engine = engine
-        self._lease = limits.lease
+        self._lease_period = limits.lease
 
     def absences(self, job_ids: Collection[int]) -> Sequence[Absence]:
         """Return the leases of these jobs whose process has no session now."""
-        values = {"ids": array(job_ids), "lease": self._lease, "sending": self._sending}
+        parameters = {"ids": array(job_ids), "lease": self._lease_period, "sending": self._sending}
         with translated(), lent(self._engine) as raw, impatient(raw):
-            rows = ask(raw, _HOLDERS, values).fetchall()
+            rows = ask(raw, _SELECT_EXPIRABLE_LEASES, parameters).fetchall()
             sessions = read_sessions(raw) if rows else None
         return [
             Absence(row.id, row.holder, row.request, row.beat_at, row.is_expired, row.process_key)
@@ -174,24 +181,24 @@ class PostgresPresence:
         ]
 
     def expire(self, absences: Sequence[Absence]) -> None:
-        """Date the last heartbeats back by a lease, unless there has been another since."""
-        values = {
+        """Expire the leases by backdating their heartbeats, unless a newer one has arrived."""
+        parameters = {
             "ids": array(absence.job_id for absence in absences),
             "requests": array(absence.request for absence in absences),
             "beats": array(absence.beat_at.isoformat() for absence in absences),
-            "lease": self._lease,
+            "lease": self._lease_period,
         }
         with translated(), lent(self._engine) as raw, impatient(raw):
-            ask(raw, _EXPIRE, values)
+            ask(raw, _EXPIRE_LEASES, parameters)
 
     def expire_dropped(self, holder: Holder, held: Sequence[Lease]) -> None:
-        """Date the last heartbeats of the holder's other leases back by a lease."""
-        values = {
+        """Expire the leases that the database has for `holder`, except those in `held`."""
+        parameters = {
             "key": holder.key,
             "sending": self._sending,
             "ids": array(lease.job.id for lease in held),
             "requests": array(lease.request for lease in held),
-            "lease": self._lease,
+            "lease": self._lease_period,
         }
         with translated(), lent(self._engine) as raw, impatient(raw):
-            ask(raw, _EXPIRE_DROPPED, values)
+            ask(raw, _EXPIRE_DROPPED_LEASES, parameters)

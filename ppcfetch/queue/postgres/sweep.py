@@ -1,4 +1,8 @@
-"""The database side of a sweep: whose turn it is, which jobs need a message, what is over."""
+"""The SQL behind the workers' periodic maintenance round (the sweep), and the worker registry.
+
+Only one worker sweeps at a time: the holder of a named, expiring lock in the table `turns`. The
+sweep's tasks, called chores, are listed in `ppcfetch.queue.sweep`.
+"""
 
 from collections.abc import Callable, Collection, Mapping, Sequence
 from datetime import timedelta
@@ -13,10 +17,11 @@ from ppcfetch.queue.lease import Holder, Limits
 from ppcfetch.queue.postgres.admission import WINDOW, admit
 from ppcfetch.queue.postgres.presence import LOCKED_ON, key_of
 
-_SWEEPER = "sweeper"
-_AFTER_ALL = 2**63 - 1
+_SWEEPER_TURN = "sweeper"
+_MAX_JOB_ID = 2**63 - 1
 
-# A turn that would last far longer than ours was taken before the clock was set back.
+# Returns a row if the lock was acquired or renewed. A lock that would last far longer than ours was
+# taken before the clock was set back, so it counts as expired.
 _TAKE_TURN = text("""
 INSERT INTO turns (name, holder, process, expires_at)
 VALUES (:name, :holder, :process, clock_timestamp() + CAST(:length AS interval))
@@ -28,7 +33,7 @@ WHERE (turns.holder, turns.process) = (excluded.holder, excluded.process)
 RETURNING holder
 """)
 
-_SEEN = text(f"""
+_MARK_WORKER_ALIVE = text(f"""
 WITH revived AS (
     UPDATE worker_runs SET died_at = NULL WHERE process = :process AND died_at IS NOT NULL
 )
@@ -42,14 +47,15 @@ ON CONFLICT (consumer) DO UPDATE SET process = excluded.process, expires_at = ex
     server_started_at = excluded.server_started_at
 """)  # noqa: S608 -- our own text
 
-_STARTED_WITH = text(
+_UPDATE_WORKER_SETTINGS = text(
     "UPDATE workers SET threads = :threads, lease = :lease WHERE consumer = :holder"
 )
 
-_GONE = text("DELETE FROM workers WHERE (consumer, process) = (:holder, :process)")
+_DELETE_WORKER = text("DELETE FROM workers WHERE (consumer, process) = (:holder, :process)")
 
-# One branch for each pool, so that each reads the index from where the last batch ended.
-_DUE = text("""
+# One row per admitted job that is due or whose lease has expired. Each pool has its own branch, so
+# that its index scan starts where the last batch ended.
+_SELECT_DUE_JOBS = text("""
 (
     SELECT 0 AS rank, id, pool FROM jobs
     WHERE pool = 'interactive' AND state IN ('queued', 'running') AND admitted
@@ -68,7 +74,7 @@ _DUE = text("""
 ORDER BY rank, id LIMIT :count
 """)
 
-_NOTE_ERRORS = text("""
+_REPLACE_CHORE_ERRORS = text("""
 WITH succeeded AS (
     DELETE FROM failed_chores WHERE chore <> ALL(CAST(:chores AS text[]))
 )
@@ -77,7 +83,7 @@ SELECT * FROM unnest(CAST(:chores AS text[]), CAST(:errors AS text[]))
 ON CONFLICT (chore) DO UPDATE SET error = excluded.error
 """)
 
-_EPOCH = text("SELECT value FROM facts WHERE name = 'epoch'")
+_SELECT_EPOCH = text("SELECT value FROM facts WHERE name = 'epoch'")
 
 
 class PostgresDue:
@@ -96,56 +102,61 @@ class PostgresDue:
         self._prune = prune
 
     def take_turn(self, holder: Holder, length: timedelta) -> bool:
-        """Take the turn if it is free or expired; keep it if it is ours.
+        """Acquire or renew the sweeper's lock for `length`; return whether `holder` has it.
 
-        Every worker asks for it in each round, which also shows that it is alive. A worker that is
-        too old for the schema never gets it.
+        Every worker calls this in each round, so it also records that the worker is alive. A worker
+        whose release is too old for the schema never gets the lock.
         """
-        turn = {"name": _SWEEPER, "length": length, **_who(holder)}
+        parameters = {"name": _SWEEPER_TURN, "length": length, **_holder_parameters(holder)}
         with translated(), self._engine.begin() as connection:
-            connection.execute(_SEEN, turn)
+            connection.execute(_MARK_WORKER_ALIVE, parameters)
             if why_outdated(connection):
                 return False
-            return connection.scalar(_TAKE_TURN, turn) is not None
+            return connection.scalar(_TAKE_TURN, parameters) is not None
 
     def admit(self, again: Collection[int] = ()) -> Sequence[tuple[int, Pool]]:
-        """Admit the jobs whose turn it is."""
+        """Admit the next waiting jobs to the streams; return (job ID, pool) pairs to publish."""
         return admit(self._engine, self._window, again)
 
     def due_without_message(
         self, after: tuple[int, int] | None, count: int
     ) -> Sequence[tuple[int, Pool]]:
-        """Return the next jobs that should have a message."""
+        """Return the next batch of jobs that should have a Redis message, as (job ID, pool).
+
+        `after` is the (pool rank, job ID) at which the last batch ended; rank 0 is interactive.
+        """
         rank, job_id = after or (0, 0)
-        values = {
-            "interactive_after": job_id if rank == 0 else _AFTER_ALL,
+        parameters = {
+            "interactive_after": job_id if rank == 0 else _MAX_JOB_ID,
             "bulk_after": 0 if rank == 0 else job_id,
             "count": count,
             "lease": self._limits.lease,
         }
         with translated(), self._engine.begin() as connection:
-            return [(row.id, Pool(row.pool)) for row in connection.execute(_DUE, values)]
+            return [
+                (row.id, Pool(row.pool)) for row in connection.execute(_SELECT_DUE_JOBS, parameters)
+            ]
 
     def prune(self, length: timedelta = timedelta(0)) -> int:
-        """Delete what is older than its retention time."""
+        """Spend about `length` deleting rows past their retention; return the number deleted."""
         return self._prune(length)
 
     def note_errors(self, errors: Mapping[str, str]) -> None:
-        """Store the errors and forget those of chores that have succeeded since."""
-        values = {"chores": list(errors), "errors": list(errors.values())}
+        """Store error messages by chore name, and clear the errors of all other chores."""
+        parameters = {"chores": list(errors), "errors": list(errors.values())}
         with translated(), self._engine.begin() as connection:
-            connection.execute(_NOTE_ERRORS, values)
+            connection.execute(_REPLACE_CHORE_ERRORS, parameters)
 
     def epoch(self) -> str:
-        """Return the value that the first migration generated."""
+        """Return the database's epoch; see `read_epoch`."""
         return read_epoch(self._engine)
 
 
 def take_turn(engine: Engine, name: str, holder: Holder, length: timedelta) -> bool:
-    """Take a turn if it is free or expired; keep it if it is the holder's."""
-    turn = {"name": name, "length": length, **_who(holder)}
+    """Acquire or renew the lock called `name` for `length`; return whether `holder` has it."""
+    parameters = {"name": name, "length": length, **_holder_parameters(holder)}
     with translated(), engine.begin() as connection:
-        return connection.scalar(_TAKE_TURN, turn) is not None
+        return connection.scalar(_TAKE_TURN, parameters) is not None
 
 
 def note_worker(
@@ -156,26 +167,33 @@ def note_worker(
     threads: int | None = None,
     lease: timedelta | None = None,
 ) -> None:
-    """Store that a worker is alive, and will say so again within this time."""
+    """Register a worker as alive for `length`, with its thread count and lease period."""
     with translated(), engine.begin() as connection:
-        connection.execute(_SEEN, {"length": length, **_who(holder)})
-        connection.execute(_STARTED_WITH, {"threads": threads, "lease": lease, **_who(holder)})
+        connection.execute(_MARK_WORKER_ALIVE, {"length": length, **_holder_parameters(holder)})
+        connection.execute(
+            _UPDATE_WORKER_SETTINGS,
+            {"threads": threads, "lease": lease, **_holder_parameters(holder)},
+        )
 
 
 def forget_worker(engine: Engine, holder: Holder) -> None:
-    """Store that a worker has ended."""
+    """Remove a stopped worker from the registry."""
     with translated(), engine.begin() as connection:
-        connection.execute(_GONE, _who(holder))
+        connection.execute(_DELETE_WORKER, _holder_parameters(holder))
 
 
-def _who(holder: Holder) -> dict[str, str | int]:
+def _holder_parameters(holder: Holder) -> dict[str, str | int]:
     return {"holder": holder.consumer, "process": holder.process, "key": key_of(holder.process)}
 
 
 def read_epoch(engine: Engine) -> str:
-    """Return the value that Redis must have. Raises: ConfigurationError if it is missing."""
+    """Return the epoch, a random value that the first migration generated.
+
+    Redis stores a copy, whose absence shows that Redis has lost its data.
+    Raises: ConfigurationError if the database has no epoch.
+    """
     with translated(), engine.begin() as connection:
-        value = connection.scalar(_EPOCH)
-    if value is None:
+        epoch = connection.scalar(_SELECT_EPOCH)
+    if epoch is None:
         raise ConfigurationError("the database has lost its epoch; run: ppcfetch db upgrade")
-    return str(value)
+    return str(epoch)

@@ -1,4 +1,4 @@
-"""The record of worker processes that died, with or without jobs. Only alarms read the record.
+"""Record the deaths of worker processes, with or without jobs, for the operators' alarms.
 
 A worker adds a row when it starts, and deletes the row when it stops cleanly. A dead worker can
 write nothing, so each worker that starts marks the rows whose process is gone. A worker that was
@@ -14,7 +14,7 @@ from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.pool import Pool
 from ppcfetch.queue.postgres.presence import Sessions, key_of, read_sessions
 
-_OPEN_RUNS = text("""
+_SELECT_OPEN_RUNS = text("""
 SELECT process, server_started_at, seen_at,
     (expires_at > now() AND consumer <> :consumer) IS true AS is_current
 FROM worker_runs LEFT JOIN workers USING (process) WHERE died_at IS NULL
@@ -31,7 +31,7 @@ WHERE process IN (
 )
 """)
 
-_BEGIN = text("""
+_INSERT_RUN = text("""
 WITH pruned AS (
     DELETE FROM worker_runs WHERE process IN (
         SELECT process FROM worker_runs WHERE died_at < now() - interval '1 day'
@@ -41,18 +41,18 @@ WITH pruned AS (
 INSERT INTO worker_runs (process, pool) VALUES (:process, :pool)
 """)
 
-_FORGET = text("DELETE FROM worker_runs WHERE process = :process")
+_DELETE_RUN = text("DELETE FROM worker_runs WHERE process = :process")
 
 
 def note_deaths(engine: Engine, consumer: str) -> None:
-    """Mark the workers that are gone, before a new worker overwrites the row of `consumer`."""
+    """Mark vanished workers as dead. Call this before a new worker registers as `consumer`."""
     with translated(), engine.connect() as connection:
-        runs = connection.execute(_OPEN_RUNS, {"consumer": consumer}).all()
+        runs = connection.execute(_SELECT_OPEN_RUNS, {"consumer": consumer}).all()
         with driver(connection) as raw:
             sessions = read_sessions(raw) if runs else None
-    if dead := [run.process for run in runs if _is_gone(run, sessions)]:
+    if dead_processes := [run.process for run in runs if _is_gone(run, sessions)]:
         with translated(), engine.begin() as connection:
-            connection.execute(_MARK_DEAD, {"processes": dead})
+            connection.execute(_MARK_DEAD, {"processes": dead_processes})
 
 
 def _is_gone(run: Any, sessions: Sessions | None) -> bool:
@@ -66,10 +66,10 @@ def _is_gone(run: Any, sessions: Sessions | None) -> bool:
 def begin_run(engine: Engine, process: str, pool: Pool) -> None:
     """Store that a worker has started, and delete the deaths that are older than a day."""
     with translated(), engine.begin() as connection:
-        connection.execute(_BEGIN, {"process": process, "pool": pool})
+        connection.execute(_INSERT_RUN, {"process": process, "pool": pool})
 
 
 def forget_run(engine: Engine, process: str) -> None:
-    """Store that a worker has stopped cleanly."""
+    """Delete the row of a worker that has stopped cleanly."""
     with translated(), engine.begin() as connection:
-        connection.execute(_FORGET, {"process": process})
+        connection.execute(_DELETE_RUN, {"process": process})

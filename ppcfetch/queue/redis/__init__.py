@@ -1,4 +1,4 @@
-"""The stream: at most one message a job, and the names under which workers receive.
+"""The Redis streams that announce jobs to workers, with at most one live message per job.
 
 Start at `stream`.
 """

@@ -1,8 +1,8 @@
-"""Consumers: the group of a pool, and the names under which workers receive.
+"""Manage the Redis consumer groups, and the consumer names under which workers read jobs.
 
-Names are ``<pool>.<n>`` with the lowest free n, on every host. They outlive processes, so there are
-few however often containers are replaced. The lock on a name contains the text of its process and
-expires after a lease without renewal.
+A starting worker locks the lowest free name of its pool, such as `bulk.1`, whatever its host. Names
+are reused, so they stay few however often containers are replaced. A name's lock holds the ID of
+the owning process, and expires unless it is renewed within the lease period.
 """
 
 import os
@@ -37,14 +37,14 @@ def ensure_group(client: Redis, stream: str) -> None:
     """
     try:
         command(client, "XGROUP", "CREATE", stream, GROUP, "0", "MKSTREAM")
-    except ResponseError as exc:
-        if not str(exc).startswith("BUSYGROUP"):
+    except ResponseError as error:
+        if not str(error).startswith("BUSYGROUP"):
             raise
 
 
 @dataclass(frozen=True, slots=True)
 class Consumer:
-    """A name in a pool's group, how many deliveries it holds, and how long it has been idle."""
+    """A consumer in a pool's group. `held` counts its unacknowledged messages."""
 
     pool: Pool
     name: str
@@ -55,27 +55,27 @@ class Consumer:
 def consumers_of(client: Redis, keys: Keys, pool: Pool) -> list[Consumer]:
     """Return the consumers of one pool; those that never received anything may be missing.
 
-    Before Redis 7.2, `idle` counts from the last read that returned something, later from the last
+    Before Redis 7.2, `idle` counts from the last successful read; since 7.2, from the last
     attempt.
     """
     with translated():
         try:
             rows = command(client, "XINFO", "CONSUMERS", keys.stream(pool), GROUP)
-        except ResponseError as exc:
-            if any(words in str(exc) for words in ABSENT):
+        except ResponseError as error:
+            if any(marker in str(error) for marker in ABSENT):
                 return []
             raise
-    return [_consumer(pool, row) for row in rows]
+    return [_parse_consumer(pool, row) for row in rows]
 
 
-def _consumer(pool: Pool, row: list[Any]) -> Consumer:
-    facts = dict(zip(row[::2], row[1::2], strict=True))
-    idle = timedelta(milliseconds=facts[b"idle"])
-    return Consumer(pool, facts[b"name"].decode(), facts[b"pending"], idle)
+def _parse_consumer(pool: Pool, row: list[Any]) -> Consumer:
+    fields = dict(zip(row[::2], row[1::2], strict=True))
+    idle = timedelta(milliseconds=fields[b"idle"])
+    return Consumer(pool, fields[b"name"].decode(), fields[b"pending"], idle)
 
 
 class ConsumerName:
-    """A taken name; keep it every quarter lease from the thread that renews."""
+    """The lock on a consumer name. The worker's heartbeat thread renews it with `keep`."""
 
     def __init__(self, client: Redis, keys: Keys, *, holder: Holder, lease: timedelta) -> None:
         self.holder = holder
@@ -87,45 +87,47 @@ class ConsumerName:
         self._is_released = False
 
     def keep(self) -> None:
-        """Hold the name for another lease, taking it back if its lock has expired.
+        """Renew the lock, or reacquire it if it has expired.
 
-        Raises: NameLost when another process has it: stop, and hand back what is running.
+        Raises: NameLost if another process has the name. The worker must requeue its jobs and stop.
         """
         with self._lock:  # A heartbeat may still be under way while the process ends.
             if not self._is_released and not self.taken():
                 raise NameLost(f"another process uses the consumer name {self.holder.consumer}")
 
     def taken(self) -> bool:
-        """Take the name or hold it for another lease; False if another process has it."""
+        """Try to acquire or renew the lock; return False if another process holds it."""
         return bool(self._scripts.run("keep_name", self._keys, self._arguments))
 
     def release(self) -> None:
-        """Free the name if it is ours; the last thing that a process does with it."""
+        """Release the lock if this process holds it. Later calls to `keep` do nothing."""
         with self._lock:
             self._is_released = True
         self._scripts.run("release_name", self._keys, self._arguments[:1])
 
 
 def this_process(host: str | None = None) -> str:
-    """Return a text that no other process has: host, process id and release, then a uuid."""
-    return f"{host or socket.gethostname()} pid {os.getpid()} release {_release()} {uuid4().hex}"
+    """Build a unique process ID: `<host> pid <pid> release <release> <uuid>`."""
+    return (
+        f"{host or socket.gethostname()} pid {os.getpid()} release {_release_label()} {uuid4().hex}"
+    )
 
 
-def _release() -> str:
-    """Return our release, and which of the folders of `deploy/install` this is, if it is one."""
+def _release_label() -> str:
+    """Return this release, with its folder's name appended if `deploy/install` installed it."""
     folder = Path(sys.prefix)
-    is_named = (folder / "complete").is_file()
-    named = replace(THIS_RELEASE, version=f"{THIS_RELEASE.version}-{folder.name}")
-    return str(named if is_named else THIS_RELEASE)
+    is_installed = (folder / "complete").is_file()
+    with_folder = replace(THIS_RELEASE, version=f"{THIS_RELEASE.version}-{folder.name}")
+    return str(with_folder if is_installed else THIS_RELEASE)
 
 
 def lock_value(process: str) -> str:
-    """Return the text of a process as a number: the previous release can read nothing else."""
+    """Encode a process ID as an integer, the only format that the previous release can read."""
     return str(int.from_bytes(process.encode()))
 
 
 def place_of(value: str) -> str:
-    """Return the text in the value of a lock without its uuid; else the value as it is."""
+    """Decode a `lock_value` to host, PID and release; return other numbers unchanged."""
     number = int(value)
     text = number.to_bytes((number.bit_length() + 7) // 8).decode(errors="replace")
     return text.rpartition(" ")[0] or value
@@ -134,7 +136,7 @@ def place_of(value: str) -> str:
 def take_name(
     client: Redis, keys: Keys, *, pool: Pool, process: str, lease: timedelta
 ) -> ConsumerName:
-    """Return the lowest free name of a pool, its lock held for a lease."""
+    """Lock the lowest free consumer name of a pool for the duration `lease`."""
     for number in count(1):
         holder = Holder(f"{pool}.{number}", process)
         name = ConsumerName(client, keys, holder=holder, lease=lease)

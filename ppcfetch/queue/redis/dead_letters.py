@@ -1,4 +1,7 @@
-"""Dead letters, for operators. What happens to a job is decided by its row."""
+"""Read and delete dead letters, the stream messages that workers have given up on.
+
+Dead letters only inform operators. A job's row in PostgreSQL decides what happens to the job.
+"""
 
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass
@@ -20,7 +23,7 @@ class DeadLetter:
     """A message that was given up, and why."""
 
     id: str
-    """Of the letter; `message_id` is that of the message."""
+    """The ID in the dead-letter stream; `message_id` is the ID of the original message."""
     job_id: int | None
     """None if the message could not be read."""
     raw: bytes
@@ -29,7 +32,7 @@ class DeadLetter:
     message_id: str
     deliveries: int
     at: datetime
-    """By the clock of Redis."""
+    """When the message was given up, by the Redis clock."""
 
 
 class RedisDeadLetters:
@@ -41,35 +44,35 @@ class RedisDeadLetters:
 
     def of_job(self, job_id: int) -> list[DeadLetter]:
         """Return the letters of a job, oldest first."""
-        return [letter for letter in self._all() if letter.job_id == job_id]
+        return [letter for letter in self._read_all() if letter.job_id == job_id]
 
     def unreadable(self) -> list[DeadLetter]:
-        """Return the letters that name no job, oldest first. No row knows of these messages."""
-        return [letter for letter in self._all() if letter.job_id is None]
+        """Return the letters without a job ID, oldest first. The database has no trace of them."""
+        return [letter for letter in self._read_all() if letter.job_id is None]
 
     def forget(self, job_ids: Collection[int]) -> int:
         """Delete the letters of these jobs; return how many."""
-        found = [letter.id for letter in self._all() if letter.job_id in job_ids]
-        if not found:
+        letter_ids = [letter.id for letter in self._read_all() if letter.job_id in job_ids]
+        if not letter_ids:
             return 0
         with translated():
-            return int(command(self._client, "XDEL", self._key, *found))
+            return int(command(self._client, "XDEL", self._key, *letter_ids))
 
-    def _all(self) -> Iterator[DeadLetter]:
-        """Yield all letters; how many there can be is limited when they are written."""
+    def _read_all(self) -> Iterator[DeadLetter]:
+        """Yield all dead letters. The stream's length is capped on writing."""
         start = "-"
-        while entries := self._next(start):
-            yield from (_letter(*entry) for entry in entries)
+        while entries := self._read_batch(start):
+            yield from (_parse_letter(*entry) for entry in entries)
             start = f"({entries[-1][0].decode()}"
 
-    def _next(self, start: str) -> list[Any]:
+    def _read_batch(self, start: str) -> list[Any]:
         with translated():
             return list(
                 command(self._client, "XRANGE", self._key, start, "+", "COUNT", LETTERS_A_STEP)
             )
 
 
-def _letter(letter_id: bytes, fields: Mapping[bytes, bytes]) -> DeadLetter:
+def _parse_letter(letter_id: bytes, fields: Mapping[bytes, bytes]) -> DeadLetter:
     return DeadLetter(
         id=letter_id.decode(),
         job_id=int(fields[b"job"]) if fields[b"job"] else None,

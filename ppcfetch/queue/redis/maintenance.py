@@ -1,4 +1,9 @@
-"""The sweeper's chores in Redis: groups, orphaned entries, old consumers, and the epoch."""
+"""Clean up and repair the Redis job streams, mainly in the workers' periodic sweep.
+
+An *orphan* is a stream entry that no worker will receive: the consumer group has read past it, but
+no consumer holds it. The *epoch* is a random value copied from PostgreSQL, whose absence shows that
+Redis has lost its data.
+"""
 
 from collections.abc import Sequence
 from datetime import timedelta
@@ -18,61 +23,61 @@ STRAYS_A_CALL = 500
 FIRST = "0-0"
 A_DAY = timedelta(days=1)
 
+# The result codes of the Lua script `forget_consumer`.
 FORGOTTEN = 1
 REFUSALS = {-1: "it holds deliveries", -2: "a process uses its name", -3: "it was active recently"}
 
 
 class RedisStreamMaintenance:
-    """The port `StreamMaintenance` on one client."""
+    """The Redis implementation of `ppcfetch.queue.ports.StreamMaintenance`."""
 
     def __init__(self, client: Redis, keys: Keys, *, idle: timedelta = A_DAY) -> None:
-        """Remove consumers after they have been idle for this long."""
+        """`idle` is how long a consumer must be inactive before `forget_consumers` removes it."""
         self._client = client
         self._scripts = Scripts(client, STREAM)
         self._keys = keys
         self._idle_ms = round(idle / timedelta(milliseconds=1))
-        self._orphans_after = dict.fromkeys(Pool, FIRST)
-        self._strays_cursor = "0"
+        self._orphan_cursors = dict.fromkeys(Pool, FIRST)
+        self._index_cursor = "0"
 
     def epoch(self) -> str | None:
-        """Return the value that Redis has, None if it lost everything."""
+        """Return the epoch stored in Redis, or None if Redis has lost its data."""
         with translated():
             value = self._client.get(self._keys.epoch)
         return value.decode() if isinstance(value, bytes) else None
 
     def restore(self, epoch: str) -> None:
-        """Store the database's value."""
+        """Store the database's epoch in Redis."""
         with translated():
             self._client.set(self._keys.epoch, epoch)
 
     def forget_other_epoch(self, epoch: str) -> None:
-        """Delete a value that an earlier database has left, so that Redis counts as new."""
+        """Delete an epoch left by an earlier database, so that Redis counts as new."""
         if self.epoch() not in {None, epoch}:
             with translated():
                 self._client.delete(self._keys.epoch)
 
     def ensure_groups(self) -> None:
-        """Create missing groups."""
+        """Create each pool's stream and consumer group if they are missing."""
         with translated():
             for pool in Pool:
                 ensure_group(self._client, self._keys.stream(pool))
 
     def delete_orphans(self) -> int:
-        """Delete entries at or before last-delivered-id that nobody has pending.
+        """Delete orphans, and return how many. Also prune the index of live messages.
 
-        The next call continues where this one ends. Each call also removes some records of live
-        messages that are in no stream.
+        Each call scans a limited number of entries, and the next call continues from there.
         """
-        self._forget_strays()
+        self._prune_live_index()
         return sum(self._delete_orphans(pool) for pool in Pool)
 
     def forget_consumers(self) -> Sequence[str]:
-        """Remove consumers that hold nothing, have been idle a day and whose name is free."""
+        """Remove idle consumers that have no messages and no process; return their names."""
         return [
             name
             for pool in Pool
-            for name in self._names(pool)
-            if self._forget(pool, name, self._idle_ms) == FORGOTTEN
+            for name in self._consumer_names(pool)
+            if self._try_remove_consumer(pool, name, self._idle_ms) == FORGOTTEN
         ]
 
     def remove_consumer(self, name: str) -> bool:
@@ -80,32 +85,33 @@ class RedisStreamMaintenance:
 
         Raises: NotAllowedNow if it holds deliveries or a process uses its name.
         """
-        answers = [self._forget(pool, name, 0) for pool in Pool]
-        for answer in answers:
-            if answer in REFUSALS:
-                raise NotAllowedNow(f"consumer {name} is kept: {REFUSALS[answer]}")
-        return FORGOTTEN in answers
+        codes = [self._try_remove_consumer(pool, name, 0) for pool in Pool]
+        for code in codes:
+            if code in REFUSALS:
+                raise NotAllowedNow(f"consumer {name} is kept: {REFUSALS[code]}")
+        return FORGOTTEN in codes
 
-    def _forget(self, pool: Pool, name: str, idle_ms: int) -> int:
+    def _try_remove_consumer(self, pool: Pool, name: str, idle_ms: int) -> int:
         keys = [self._keys.stream(pool), self._keys.consumer(name)]
         return int(self._scripts.run("forget_consumer", keys, [name, idle_ms]))
 
-    def _names(self, pool: Pool) -> list[str]:
+    def _consumer_names(self, pool: Pool) -> list[str]:
         return [consumer.name for consumer in consumers_of(self._client, self._keys, pool)]
 
     def _delete_orphans(self, pool: Pool) -> int:
         keys = [self._keys.stream(pool)]
         deleted = 0
         for _ in range(STEPS_A_CALL):
-            arguments: list[Argument] = [self._orphans_after[pool], ORPHANS_A_STEP]
-            count, after = self._scripts.run("delete_orphans", keys, arguments)
+            arguments: list[Argument] = [self._orphan_cursors[pool], ORPHANS_A_STEP]
+            count, cursor = self._scripts.run("delete_orphans", keys, arguments)
             deleted += count
-            self._orphans_after[pool] = after.decode()
-            if self._orphans_after[pool] == FIRST:
+            self._orphan_cursors[pool] = cursor.decode()
+            if self._orphan_cursors[pool] == FIRST:
                 break
         return deleted
 
-    def _forget_strays(self) -> None:
-        arguments: list[Argument] = [self._strays_cursor, STRAYS_A_CALL]
+    def _prune_live_index(self) -> None:
+        """Scan part of the job-to-message index, and drop entries whose message is gone."""
+        arguments: list[Argument] = [self._index_cursor, STRAYS_A_CALL]
         cursor = self._scripts.run("forget_strays", self._keys.live_and_streams, arguments)
-        self._strays_cursor = cursor.decode()
+        self._index_cursor = cursor.decode()

@@ -1,4 +1,4 @@
-"""The signs of life that workers with jobs leave in Redis."""
+"""Signs of life: short-lived Redis keys that show that a worker with jobs is still running."""
 
 from collections.abc import Collection
 from datetime import timedelta
@@ -10,20 +10,21 @@ from ppcfetch.infrastructure.redis.keys import Keys
 
 
 class RedisSignsOfLife:
-    """The port `ppcfetch.queue.liveness.SignsOfLife` on one client."""
+    """The Redis implementation of `ppcfetch.queue.liveness.SignsOfLife`."""
 
     def __init__(self, client: Redis, keys: Keys) -> None:
         self._client = client
         self._keys = keys
 
     def leave(self, process_key: int, length: timedelta) -> None:
-        """Show for so long from now that a process is alive."""
+        """Set a key that marks the process as alive for `length` from now."""
         with translated():
             self._client.set(self._keys.alive(process_key), 1, px=length)
 
     def missing(self, process_keys: Collection[int]) -> frozenset[int]:
-        """Return the processes without a sign, after a write that a full Redis would refuse."""
+        """Return the processes whose key is absent."""
         with translated():
+            # Fail if Redis is full, because live workers could not renew their keys either.
             self._client.set(self._keys.probe, 1, px=1)
             return frozenset(
                 key for key in process_keys if not self._client.exists(self._keys.alive(key))

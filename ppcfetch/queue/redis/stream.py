@@ -1,4 +1,11 @@
-"""Messages in the streams: publishing, receiving, settling, and listing the live ones."""
+"""Publish, receive and acknowledge the Redis stream messages that announce jobs to workers.
+
+Each pool of workers has one stream. A message holds only a format version and a job ID, as in
+`{"v":1,"job":42}`. It is *live* while it is unread or pending, and a job has at most one live
+message. A *delivery* is a message held by a consumer; its *token* (message ID, consumer and
+delivery count) proves that nobody has taken it over. Atomic operations are Lua scripts in
+`scripts/`.
+"""
 
 import json
 import re
@@ -27,9 +34,9 @@ DEAD_LETTERS_KEPT = 10_000
 MAX_REASON_LENGTH = 500
 MAX_RAW_BYTES = 4096
 GROUP_IS_GONE = ("NOGROUP", "UNBLOCKED")
-"""What servers answer if the stream or its group is lost, before or during a read."""
-_OURS = re.compile(rb'\{"v":1,"job":([1-9][0-9]{0,17})\}')
-"""What `encode` writes. Nearly all messages match, and need no JSON parser."""
+"""Redis errors begin like this if the stream or its group is lost before or during a read."""
+_PAYLOAD_PATTERN = re.compile(rb'\{"v":1,"job":([1-9][0-9]{0,17})\}')
+"""Matches the output of `encode`, so that nearly all messages need no JSON parser."""
 
 
 def encode(job_id: int) -> bytes:
@@ -38,32 +45,33 @@ def encode(job_id: int) -> bytes:
 
 
 def decode(pool: Pool, token: Token, fields: Sequence[bytes]) -> Delivery:
-    """Return the delivery of an entry's fields and values; never fails, whatever they contain."""
+    """Build a delivery from a stream entry's alternating field names and values; never raise."""
     raw = fields[1] if len(fields) == 2 and fields[0] == FIELD else b" ".join(fields)  # noqa: PLR2004
-    job_id, version = _read(raw)
+    job_id, version = _parse_payload(raw)
     return Delivery(pool=pool, token=token, job_id=job_id, version=version, raw=raw)
 
 
-def _read(raw: bytes) -> tuple[int | None, int | None]:
-    ours = _OURS.fullmatch(raw)
-    return (int(ours[1]), VERSION) if ours else _parsed(raw)
+def _parse_payload(raw: bytes) -> tuple[int | None, int | None]:
+    """Return (job ID, version): both None if malformed, and no ID for an unknown version."""
+    match = _PAYLOAD_PATTERN.fullmatch(raw)
+    return (int(match[1]), VERSION) if match else _parse_json_payload(raw)
 
 
-def _parsed(raw: bytes) -> tuple[int | None, int | None]:
+def _parse_json_payload(raw: bytes) -> tuple[int | None, int | None]:
     if len(raw) > MAX_BYTES:
         return None, None
     try:
         content = json.loads(raw)
     except (ValueError, RecursionError):
         return None, None
-    version = _number(content.get("v")) if isinstance(content, dict) else None
+    version = _positive_bigint(content.get("v")) if isinstance(content, dict) else None
     if version is None or version != VERSION:
         return None, version
-    job_id = _number(content.get("job"))
+    job_id = _positive_bigint(content.get("job"))
     return job_id, VERSION if job_id is not None else None
 
 
-def _number(value: object) -> int | None:
+def _positive_bigint(value: object) -> int | None:
     # True is an int to Python, but not an id.
     if type(value) is int and 0 < value <= MAX_ID:
         return value
@@ -71,7 +79,7 @@ def _number(value: object) -> int | None:
 
 
 class RedisPublisher:
-    """The port `Publisher` on one client."""
+    """The Redis implementation of `ppcfetch.queue.ports.Publisher`."""
 
     def __init__(self, client: Redis, keys: Keys) -> None:
         self._scripts = Scripts(client, STREAM)
@@ -81,11 +89,11 @@ class RedisPublisher:
         """Publish jobs that have no live message; return how many messages were added."""
         # In slices, because the server does nothing else while a script runs.
         return sum(
-            self._publish(jobs[start : start + MAX_BATCH])
+            self._publish_batch(jobs[start : start + MAX_BATCH])
             for start in range(0, len(jobs), MAX_BATCH)
         )
 
-    def _publish(self, jobs: Sequence[tuple[int, Pool]]) -> int:
+    def _publish_batch(self, jobs: Sequence[tuple[int, Pool]]) -> int:
         arguments: list[Argument] = []
         for job_id, pool in jobs:
             arguments += [job_id, pool.value, encode(job_id)]
@@ -93,9 +101,9 @@ class RedisPublisher:
 
 
 def live_messages(client: Redis, keys: Keys, pool: Pool) -> Iterator[Delivery]:
-    """Yield a pool's messages by id; the token's consumer is empty while a message waits.
+    """Yield a pool's live messages in ID order. An unread message has an empty consumer.
 
-    Entries that no worker will ever receive are left out. Raises: StreamUnavailable.
+    Raises: StreamUnavailable.
     """
     scripts, stream, after = Scripts(client, STREAM), keys.stream(pool), FIRST
     while True:
@@ -109,7 +117,7 @@ def live_messages(client: Redis, keys: Keys, pool: Pool) -> Iterator[Delivery]:
 
 
 class RedisDeliveries:
-    """The port `Deliveries` of one consumer.
+    """Reads one pool's stream on behalf of one consumer; implements `ports.Deliveries`.
 
     A lost group is created again. On Redis 6.2 a blocked read notices the loss only when it ends.
     """
@@ -123,7 +131,7 @@ class RedisDeliveries:
         consumer: str,
         lease: timedelta,
     ) -> None:
-        self._reading = connections.reading
+        self._reader = connections.reading
         self._scripts = Scripts(connections.rest, STREAM)
         self._pool = pool
         self._consumer = consumer
@@ -131,18 +139,18 @@ class RedisDeliveries:
         self._lease_ms = _milliseconds(lease)
 
     def receive(self, count: int, block: timedelta) -> Sequence[Delivery]:
-        """Wait for new messages, at most count; empty when none came."""
+        """Wait up to `block` for new messages, and return at most `count` of them."""
         if count < 1:
             return []
         with translated():
             try:
-                reply = self._read(count, _milliseconds(block))
-            except ResponseError as exc:
-                if not str(exc).startswith(GROUP_IS_GONE):
+                response = self._read_group(count, _milliseconds(block))
+            except ResponseError as error:
+                if not str(error).startswith(GROUP_IS_GONE):
                     raise
-                ensure_group(self._reading, self._stream)
+                ensure_group(self._reader, self._stream)
                 return []
-        entries = reply[0][1] if reply else []
+        entries = response[0][1] if response else []
         return [
             self._delivery(message_id, 1, [part for pair in fields.items() for part in pair])
             for message_id, fields in entries
@@ -150,25 +158,25 @@ class RedisDeliveries:
 
     def pending(self, after: str, count: int) -> Sequence[PendingDelivery]:
         """List pending deliveries of all consumers after a message id, without claiming any."""
-        found = self._scripts.run("pending", [self._stream], [self._lease_ms, after, count])
+        rows = self._scripts.run("pending", [self._stream], [self._lease_ms, after, count])
         return [
             PendingDelivery(self._delivery(message_id, counter, fields, owner.decode()), bool(idle))
-            for message_id, counter, fields, owner, idle in found
+            for message_id, counter, fields, owner, idle in rows
         ]
 
     def claim(self, deliveries: Sequence[Delivery]) -> Sequence[Delivery]:
-        """Claim deliveries whose token is still the one seen; if two workers try, one wins."""
+        """Take over the deliveries whose token is unchanged; only one of two workers can win."""
         arguments: list[Argument] = [self._consumer]
-        for one in deliveries:
-            arguments += [one.token.message_id, one.token.consumer, one.token.deliveries]
-        found = self._scripts.run("claim", [self._stream], arguments)
-        return [self._delivery(*entry) for entry in found]
+        for entry in deliveries:
+            arguments += [entry.token.message_id, entry.token.consumer, entry.token.deliveries]
+        rows = self._scripts.run("claim", [self._stream], arguments)
+        return [self._delivery(*entry) for entry in rows]
 
-    def _read(self, count: int, block_ms: int) -> Any:
+    def _read_group(self, count: int, block_ms: int) -> Any:
         # BLOCK 0 would wait forever.
         block: list[str | int] = ["BLOCK", block_ms] if block_ms > 0 else []
         return command(
-            self._reading, "XREADGROUP", "GROUP", GROUP, self._consumer, "COUNT", count, *block,
+            self._reader, "XREADGROUP", "GROUP", GROUP, self._consumer, "COUNT", count, *block,
             "STREAMS", self._stream, ">",
         )  # fmt: skip
 
@@ -179,14 +187,15 @@ class RedisDeliveries:
         return decode(self._pool, token, fields)
 
 
-def _milliseconds(length: timedelta) -> int:
-    return round(length / timedelta(milliseconds=1))
+def _milliseconds(duration: timedelta) -> int:
+    return round(duration / timedelta(milliseconds=1))
 
 
 class RedisAcknowledger:
-    """The port `Acknowledger` on one client, for the consumers of one pool.
+    """Renews and ends deliveries whose token is still valid; implements `ports.Acknowledger`.
 
-    Tokens name no stream, and two streams may use the same message id.
+    An instance serves one pool, because tokens name no stream and message IDs are only unique
+    within a stream.
     """
 
     def __init__(self, client: Redis, keys: Keys, pool: Pool) -> None:
@@ -195,7 +204,7 @@ class RedisAcknowledger:
         self._stream = keys.stream(pool)
 
     def renew(self, tokens: Sequence[Token]) -> frozenset[str]:
-        """Set the entries that our token owns to idle 0; return the message ids renewed."""
+        """Reset the deliveries' idle time; return the IDs of the renewed messages."""
         if not tokens:
             return frozenset()
         arguments: list[Argument] = []
@@ -205,29 +214,32 @@ class RedisAcknowledger:
         return frozenset(message_id.decode() for message_id in renewed)
 
     def settle(self, deliveries: Sequence[Delivery]) -> int:
-        """Acknowledge and delete entries and forget them as live; return how many were ours."""
+        """Acknowledge and delete the messages; return how many had a valid token."""
         if not deliveries:
             return 0
         arguments: list[Argument] = []
         for delivery in deliveries:
-            arguments += _entry(delivery)
+            arguments += _script_arguments(delivery)
         return int(self._scripts.run("settle", self._keys.live_and_streams, arguments))
 
     def move(self, deliveries: Sequence[Delivery], pool: Pool) -> int:
-        """Publish again in the pool and settle the old entry in one step; return how many."""
+        """Atomically replace the messages with new ones in `pool`; return how many moved."""
         if not deliveries:
             return 0
         arguments: list[Argument] = [pool.value]
         for delivery in deliveries:
             # A payload that we cannot read may be a newer worker's: it is passed on unchanged.
             job_id = delivery.job_id
-            arguments += [*_entry(delivery), delivery.raw if job_id is None else encode(job_id)]
+            arguments += [
+                *_script_arguments(delivery),
+                delivery.raw if job_id is None else encode(job_id),
+            ]
         return int(self._scripts.run("move", self._keys.live_and_streams, arguments))
 
     def dead_letter(self, delivery: Delivery, reason: str) -> bool:
-        """Add to the dead stream, then settle, in one step; False when not ours."""
+        """Atomically move a message to the dead-letter stream; return False if no longer held."""
         arguments = [
-            *_entry(delivery),
+            *_script_arguments(delivery),
             delivery.raw[:MAX_RAW_BYTES],
             reason[:MAX_REASON_LENGTH],
             DEAD_LETTERS_KEPT,
@@ -236,7 +248,7 @@ class RedisAcknowledger:
         return bool(self._scripts.run("dead_letter", keys, arguments))
 
 
-def _entry(delivery: Delivery) -> list[Argument]:
+def _script_arguments(delivery: Delivery) -> list[Argument]:
     token = delivery.token
     job = "" if delivery.job_id is None else delivery.job_id
     return [delivery.pool.value, token.message_id, token.consumer, token.deliveries, job]
