@@ -1,1 +1,1 @@
-"""Processes that run jobs. Start at `pool`, then read `heartbeat`."""
+"""The worker process, which runs queued jobs. Start at `pool`, then read `heartbeat`."""

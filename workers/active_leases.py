@@ -1,6 +1,9 @@
-"""The leases that a process holds, and what is known of each.
+"""A worker's in-memory record of the jobs that it is running, shared by all of its threads.
 
-All threads of a worker meet here; times are monotonic seconds of this process.
+A lease is the worker's expiring right to run a job, and a delivery is the job's Redis message. The
+job's handler reports each step that it saves; the heartbeat thread renews or revokes the lease. A
+*suspect* is a job that may have crashed earlier workers, and a worker runs only one at a time.
+Times are monotonic seconds of this process, unless stated otherwise.
 """
 
 import threading
@@ -13,7 +16,7 @@ from ppcfetch.queue.lease import Delivery, Lease, Limits
 
 
 class ActiveLease:
-    """One lease, as its handler and the heartbeat see it (port `Run`)."""
+    """The state of one running job's lease. Handlers see it through the `Run` protocol."""
 
     def __init__(
         self,
@@ -24,26 +27,26 @@ class ActiveLease:
         now: Callable[[], float],
         asked: float,
     ) -> None:
-        """Begin a lease; asked is when `take_lease` was sent, the first accepted heartbeat."""
+        """`asked` is when the lease was requested, which counts as its first heartbeat."""
         self._lease = lease
         self.delivery = delivery
         self.pages = 0
         self.began = asked
         self.revoked_at: float | None = None
-        self._reason = ""
-        self._accepted = asked
-        self._progressed = asked
+        self._revoke_reason = ""
+        self._last_heartbeat_at = asked
+        self._last_progress_at = asked
         self._limits = limits
         self._now = now
 
     @property
     def lease(self) -> Lease:
-        """The lease as after the last stored step."""
+        """The lease, with the job as of its last saved step."""
         return self._lease
 
     @property
     def ended(self) -> bool:
-        """Whether the last stored step was the job's last."""
+        """Whether the job has saved its final step."""
         return self._lease.job.state is JobState.DONE
 
     @property
@@ -54,91 +57,90 @@ class ActiveLease:
     @property
     def has_had_its_turn(self) -> bool:
         """Whether a suspect has stored a step and run long enough to let the next suspect run."""
-        is_long = self._now() - self.began >= self._limits.renew.total_seconds()
-        return self._lease.crashes_often and self.pages > 0 and is_long
+        ran_long_enough = self._now() - self.began >= self._limits.renew.total_seconds()
+        return self._lease.crashes_often and self.pages > 0 and ran_long_enough
 
     def check(self) -> None:
-        """Return while the lease may be relied on. Raises: LeaseLost."""
+        """Raise LeaseLost if the lease was revoked or its last accepted heartbeat is too old."""
         if self.revoked_at is not None:
-            raise LeaseLost(self._reason)
-        silence = self._now() - self._accepted
-        if silence > self._limits.local_deadline.total_seconds():
-            message = f"no heartbeat of job {self._lease.job.id} was accepted for {silence:.1f} s"
+            raise LeaseLost(self._revoke_reason)
+        elapsed = self._now() - self._last_heartbeat_at
+        if elapsed > self._limits.local_deadline.total_seconds():
+            message = f"no heartbeat of job {self._lease.job.id} was accepted for {elapsed:.1f} s"
             raise LeaseLost(message)
 
     def advanced(self, job: Job) -> None:
-        """Note a stored step; the write was fenced, so it proves the lease as a heartbeat does."""
+        """Record a saved step and restart the stall timer; `job` is the updated job."""
         self._lease = replace(self._lease, job=job)
         self.pages += 1
-        self._progressed = self._now()
+        self._last_progress_at = self._now()
 
     def beaten(self, sent: float) -> None:
-        """Note that a heartbeat sent at that time was accepted."""
-        self._accepted = max(self._accepted, sent)
+        """Record that the database accepted the heartbeat sent at the time `sent`."""
+        self._last_heartbeat_at = max(self._last_heartbeat_at, sent)
 
     def revoke(self, reason: str) -> None:
         """Make the handler stop at its next step."""
         if self.revoked_at is None:
-            self._reason = reason
+            self._revoke_reason = reason
             self.revoked_at = self._now()
 
     def is_stalled(self) -> bool:
         """Return whether the handler has stored nothing for the stall limit."""
-        return self._now() - self._progressed > self._limits.stall.total_seconds()
+        return self._now() - self._last_progress_at > self._limits.stall.total_seconds()
 
     def is_unresponsive(self) -> bool:
-        """Return whether the handler still runs a lease length after it was revoked."""
+        """Return whether the handler still runs a full lease period after the revocation."""
         revoked = self.revoked_at
         return revoked is not None and self._now() - revoked > self._limits.lease.total_seconds()
 
 
 class ActiveLeases:
-    """All leases of a process, from `take_lease` until their outcome is settled."""
+    """All leases of a worker, from when they are granted until their outcome is recorded."""
 
     def __init__(self) -> None:
-        """Begin without any."""
         self.suspects: dict[int, tuple[float, Delivery]] = {}
-        """Jobs that wait here because they may have killed a worker, and when each last ran."""
+        """Suspects waiting to be leased, by job ID: (Unix time of the last lease, delivery)."""
         self.needs_repair = False
-        """A lease was lost or a server has failed, so a row or a message may be left behind."""
+        """Set after a lost lease or a server failure, which may strand a job; see `repair`."""
         self._lock = threading.Lock()
-        self._held: dict[int, ActiveLease] = {}
-        self._older: list[ActiveLease] = []
+        self._by_job_id: dict[int, ActiveLease] = {}
+        self._superseded: list[ActiveLease] = []
 
     def add(self, held: ActiveLease) -> None:
         """Add a lease; an older one of the same job is revoked, and stays until it is dropped."""
         job_id = held.lease.job.id
         with self._lock:
-            older = self._held.get(job_id)
-            if older is not None:
-                # Its handler may hang in its slot: forgotten, it would never be noticed.
-                older.revoke(f"job {job_id} was leased again by this process")
-                self._older.append(older)
-            self._held[job_id] = held
+            previous = self._by_job_id.get(job_id)
+            if previous is not None:
+                # Keep tracking the old lease, or a hang of its handler would go unnoticed.
+                previous.revoke(f"job {job_id} was leased again by this process")
+                self._superseded.append(previous)
+            self._by_job_id[job_id] = held
 
     def drop(self, held: ActiveLease) -> None:
         """Remove a lease; a newer lease of the same job stays."""
         with self._lock:
-            if self._held.get(held.lease.job.id) is held:
-                del self._held[held.lease.job.id]
-            elif held in self._older:
-                self._older.remove(held)
+            if self._by_job_id.get(held.lease.job.id) is held:
+                del self._by_job_id[held.lease.job.id]
+            elif held in self._superseded:
+                self._superseded.remove(held)
 
     def all(self) -> Sequence[ActiveLease]:
         """Return the leases held now."""
         with self._lock:
-            return (*self._older, *self._held.values())
+            return (*self._superseded, *self._by_job_id.values())
 
     def of(self, job_id: int) -> ActiveLease | None:
         """Return the newest lease of a job, None when there is none."""
         with self._lock:
-            return self._held.get(job_id)
+            return self._by_job_id.get(job_id)
 
     def message_ids(self) -> frozenset[str]:
-        """Return the messages whose jobs are leased, or wait here as suspects.
+        """Return the message IDs of the leased jobs and of the waiting suspects.
 
-        Other workers can claim those that wait, since nobody renews them.
+        The messages of waiting suspects are not renewed, so other workers can take them over.
         """
         waiting = [delivery for _, delivery in self.suspects.values()]
-        deliveries = [*waiting, *(held.delivery for held in self.all())]
+        deliveries = [*waiting, *(active.delivery for active in self.all())]
         return frozenset(delivery.token.message_id for delivery in deliveries)

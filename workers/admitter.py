@@ -1,4 +1,7 @@
-"""Admit waiting jobs whenever there may be room; a thread of its own in a worker."""
+"""The worker thread that refills the Redis streams with waiting jobs.
+
+Only a few jobs per pool are kept ready in the stream; see `ppcfetch.queue.postgres.admission`.
+"""
 
 from collections import deque
 from collections.abc import Iterable
@@ -11,14 +14,13 @@ from ppcfetch.queue.worker_ports import WorkerPorts
 from workers.threads import Signal
 
 PAUSE_SECONDS = 0.05
-"""The pause after a look that admitted nothing, so that short jobs share one look."""
+"""The delay after a poll that admitted nothing, so that many short jobs share the next poll."""
 
 
 class Admitter:
-    """Looks for room after leases and ends of runs; any number of them cost one look."""
+    """Admits waiting jobs after others were leased or ended. Wake-ups are merged into one poll."""
 
     def __init__(self, ports: WorkerPorts, *, woken: Signal) -> None:
-        """Keep the ports; `run` is the body of the thread."""
         self._due = ports.due
         self._publisher = ports.publisher
         self._clock = ports.clock
@@ -26,12 +28,12 @@ class Admitter:
         self._requeued: deque[int] = deque()
 
     def wake(self, requeued: Iterable[int]) -> None:
-        """Ask for a look; the jobs requeued just now may have been admitted again already."""
+        """Request a poll. `requeued` has IDs of just requeued jobs, which may need a message."""
         self._requeued.extend(requeued)
         self._woken.set()
 
     def run(self) -> None:
-        """Look whenever it is woken."""
+        """Poll after each wake-up, forever."""
         while True:
             self._woken.wait()
             self._woken.clear()
@@ -39,10 +41,10 @@ class Admitter:
                 self._clock.sleep(PAUSE_SECONDS)
 
     def look(self) -> int:
-        """Admit and publish; return how many. What fails is made up for by the next sweep."""
-        again = [self._requeued.popleft() for _ in range(len(self._requeued))]
+        """Admit and publish jobs; return how many. After a failure, the next sweep catches up."""
+        requeued = [self._requeued.popleft() for _ in range(len(self._requeued))]
         try:
-            return admit(due=self._due, publisher=self._publisher, again=again)
-        except Unavailable as silent:
-            structlog.get_logger().warning("admission.failed", error=str(silent))
+            return admit(due=self._due, publisher=self._publisher, again=requeued)
+        except Unavailable as error:
+            structlog.get_logger().warning("admission.failed", error=str(error))
             return 0

@@ -1,4 +1,4 @@
-"""Call the jobs that wait for the rate limit when their turn comes; a thread of its own."""
+"""The worker thread that wakes jobs that are waiting for the archive's rate limit."""
 
 from collections.abc import Callable
 from datetime import timedelta
@@ -14,15 +14,17 @@ AFTER_FAILURE = timedelta(seconds=1)
 def call_in_turn(
     call_next: Callable[[], timedelta | None], *, woken: Signal, idle: timedelta
 ) -> None:
-    """Look when a permit comes free or a job joins the line, and after `idle` at the latest.
+    """Run `call_next` forever; it wakes the jobs that may send a request now.
 
-    Every worker does this for both pools, so the line moves while any of them is alive.
+    Between calls, wait for the delay that it returns, or for `idle` if it returns None. `woken`
+    ends the wait when another job starts waiting. Every worker serves both pools, so the queue
+    moves while any worker is alive.
     """
     while True:
         woken.clear()
         try:
-            wait = call_next()
-        except Unavailable as silent:
-            structlog.get_logger().warning("admission.failed", error=str(silent))
-            wait = AFTER_FAILURE
-        woken.wait((idle if wait is None else wait).total_seconds())
+            delay = call_next()
+        except Unavailable as error:
+            structlog.get_logger().warning("admission.failed", error=str(error))
+            delay = AFTER_FAILURE
+        woken.wait((idle if delay is None else delay).total_seconds())

@@ -1,6 +1,6 @@
-"""Run one leased job: from its lease to the outcome that its end means.
+"""Run the handler of one leased job, and turn the result into an `Outcome`.
 
-The one place that catches every exception: whatever a handler does, the row learns of it.
+Every exception of a handler is caught here, so that it can be recorded in the job's row.
 """
 
 from collections.abc import Callable, Mapping
@@ -20,20 +20,20 @@ from workers.threads import Signal
 
 @dataclass(frozen=True, slots=True)
 class Consumer:
-    """What running a job needs."""
+    """Runs jobs in a worker's threads, and interrupts them between steps when necessary."""
 
     handlers: Mapping[str, Handler]
     clock: Clock
     stopping: Signal
     paused: Signal
-    """Set while the pool must not work."""
+    """Set while an operator has paused the pool."""
     budget: Budget | None
-    """How long a job may run before others have their turn, None without limit."""
+    """How long a job may run before it yields to other jobs; None for no limit."""
     max_attempts: int
     has_waiting_suspects: Callable[[], bool] = lambda: False
 
     def run(self, held: ActiveLease) -> Outcome:
-        """Run a leased job until it ends, must stop, or fails; return what its end means."""
+        """Run a leased job until it finishes, fails or must be requeued; return the outcome."""
         job = held.lease.job
         try:
             for _ in self.handlers[job.kind](held):
@@ -41,8 +41,9 @@ class Consumer:
                     continue
                 if self.stopping.is_set() or self.paused.is_set():
                     return HandBack()
-                if self._must_give_way(held):
+                if self._is_over_budget(held):
                     return Spill()
+                # Jobs suspected of crashing workers run one at a time, so they take turns.
                 if self.has_waiting_suspects() and held.has_had_its_turn:
                     return HandBack()
         except Exception as error:  # noqa: BLE001 - whatever a handler raises ends its run only
@@ -56,10 +57,10 @@ class Consumer:
             )
         return Done()
 
-    def _must_give_way(self, held: ActiveLease) -> bool:
-        if self.budget is None or not held.pages:
+    def _is_over_budget(self, run: ActiveLease) -> bool:
+        if self.budget is None or not run.pages:
             return False
-        spent = timedelta(seconds=self.clock.monotonic() - held.began)
-        # Under a rate limit each page may have a lease of its own, so the job's count decides.
-        is_round = held.lease.job.pages % self.budget.pages == 0
-        return is_round or self.budget.is_exhausted(pages=held.pages, spent=spent)
+        spent = timedelta(seconds=self.clock.monotonic() - run.began)
+        # Under a rate limit each page may be a separate run, so test the job's total pages too.
+        at_page_limit = run.lease.job.pages % self.budget.pages == 0
+        return at_page_limit or self.budget.is_exhausted(pages=run.pages, spent=spent)

@@ -1,4 +1,8 @@
-"""End the leases of processes that have died, so that their jobs need not wait for a lease."""
+"""Detect dead workers and expire their leases early, so that their jobs are recovered quickly.
+
+A worker is dead if, for `GRACE_SECONDS`, it has neither a database session nor a sign of life (a
+short-lived Redis key). `Receiver` calls this in each scan ("look") of the pending messages.
+"""
 
 from collections.abc import Sequence
 
@@ -14,45 +18,45 @@ so one that has only lost its connections is back by then."""
 
 
 class DeathWatch:
-    """Remembers since when the holders of jobs have been absent; only one thread may use it."""
+    """Tracks how long the holders of leases have seemed dead. Not thread-safe."""
 
     def __init__(self, ports: WorkerPorts) -> None:
         self.is_in_doubt = False
-        """In this look a holder had no session but a sign of life, which may be about to expire."""
+        """In this scan, a worker had no session but a sign of life, which may soon expire."""
         self.needs_second_look = False
-        """In this look a holder seemed dead, but not yet for long enough."""
+        """In this scan, a worker seemed dead, but not yet for long enough."""
         self._presence = ports.presence
         self._signs = ports.signs_of_life
         self._clock = ports.clock
-        self._since: dict[Absence, float] = {}
-        self._earlier: dict[Absence, float] = {}
+        self._absent_since: dict[Absence, float] = {}
+        self._last_scan: dict[Absence, float] = {}
 
     def begin_look(self) -> None:
-        """Forget every absence that the last look did not see."""
-        self._earlier, self._since = self._since, {}
+        """Start a new scan, keeping only the absences that the previous scan saw."""
+        self._last_scan, self._absent_since = self._absent_since, {}
         self.is_in_doubt = self.needs_second_look = False
 
     def abandoned(self, deliveries: Sequence[Delivery]) -> list[Delivery]:
-        """Expire the leases of dead processes, and return the deliveries that those still hold.
+        """Expire the leases of dead workers, and return the deliveries that they still hold.
 
-        A delivery that a living worker has claimed stays there, although its row names the dead
-        holder until the job is leased again. Raises: DatabaseUnavailable.
+        A delivery that a live worker has taken over is not returned, although the job's row names
+        the dead worker until the job is leased again. Raises: DatabaseUnavailable.
         """
         job_ids = [delivery.job_id for delivery in deliveries if delivery.job_id is not None]
         if self._presence is None or self._signs is None or not job_ids:
             return []
-        asked = self._clock.monotonic()
+        queried_at = self._clock.monotonic()
         absences = self._presence.absences(job_ids)
         without_session = {absence.process_key for absence in absences if not absence.is_expired}
         alive = without_session - find_dead(without_session, self._signs)
         self.is_in_doubt |= bool(alive)
         absences = [absence for absence in absences if absence.process_key not in alive]
         now = self._clock.monotonic()
-        self._since |= {absence: self._earlier.get(absence, now) for absence in absences}
+        self._absent_since |= {absence: self._last_scan.get(absence, now) for absence in absences}
         dead = [
             absence
             for absence in absences
-            if absence.is_expired or asked - self._since[absence] >= GRACE_SECONDS
+            if absence.is_expired or queried_at - self._absent_since[absence] >= GRACE_SECONDS
         ]
         self.needs_second_look |= len(dead) < len(absences)
         if unexpired := [absence for absence in dead if not absence.is_expired]:
@@ -62,5 +66,7 @@ class DeathWatch:
                 holders=sorted({absence.consumer for absence in unexpired}),
                 jobs=[absence.job_id for absence in unexpired],
             )
-        left = {(absence.job_id, absence.consumer) for absence in dead}
-        return [held for held in deliveries if (held.job_id, held.token.consumer) in left]
+        dead_leases = {(absence.job_id, absence.consumer) for absence in dead}
+        return [
+            entry for entry in deliveries if (entry.job_id, entry.token.consumer) in dead_leases
+        ]

@@ -1,4 +1,4 @@
-"""Tell `ppcfetch worker --check` that a worker runs, and why it can keep no lease."""
+"""Write the files from which `ppcfetch worker --check` learns whether a worker is healthy."""
 
 import fcntl
 import os
@@ -56,18 +56,21 @@ class AliveFile:
 
 
 def report_problems(finished: Signal, problem: Callable[[], str], alive_file: Path) -> None:
-    """Keep the problem in a file beside the other; the body of a thread that asks no server."""
+    """Keep the result of `problem()` in `<alive_file>.problem` until `finished` is set.
+
+    An empty result removes the file. This runs in its own thread, and never waits for a server.
+    """
     file = Path(f"{alive_file}.problem")
     with suppress(OSError):
         file.unlink()
-    last = ""
+    previous = ""
     while not finished.wait(EVERY_SECONDS):
-        now = problem()
-        if now and not last:
-            structlog.get_logger().error("worker.unhealthy", problem=now)
+        current = problem()
+        if current and not previous:
+            structlog.get_logger().error("worker.unhealthy", problem=current)
         with suppress(OSError):  # a full disk must not end a worker
-            if now and now != last:
-                file.write_text(now, encoding="utf-8")
-            elif last and not now:
+            if current and current != previous:
+                file.write_text(current, encoding="utf-8")
+            elif previous and not current:
                 file.unlink()
-        last = now
+        previous = current

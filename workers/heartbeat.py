@@ -1,8 +1,10 @@
-"""Keep leases alive, and only those that deserve it.
+"""The heartbeat thread, which renews the leases of a worker's jobs while they make progress.
 
-A daemon thread with its own connections: it dies with the process, no handler can starve it,
-and it is the last thing to stop. The database comes first, because the row decides; Redis then
-learns that the delivery is still being worked on.
+A lease is the worker's expiring right to run a job. Each round first renews the leases in
+PostgreSQL, the source of truth, and then the jobs' pending Redis messages (deliveries).
+
+This is a daemon thread with its own connections, so it dies with the process, no job handler can
+starve it, and it is the last thing to stop.
 """
 
 from collections.abc import Callable, Sequence
@@ -23,93 +25,96 @@ class Heartbeat:
     """Renews all leases of the process, every `limits.renew`."""
 
     def __init__(self, ports: WorkerPorts, *, leases: ActiveLeases, limits: Limits) -> None:
-        """Prepare; nothing is sent before the first round."""
         self._leases = leases
         self._jobs = ports.beat_jobs
         self._acks = ports.renewing_acks
-        self._name = ports.name
+        self._name_lock = ports.name
         self._limits = limits
         self._clock = ports.clock
         self._refunded: set[str] = set()
-        self._refunds = True
+        self._may_refund = True
         self._round_began: float | None = None
 
     def round(self, *, stopping: bool) -> None:
-        """Renew once: rows, deliveries, our name, in this order.
+        """Renew the leases, the deliveries and the lock on the consumer name, in that order.
 
-        Raises: NameLost. An unavailable database or Redis changes nothing: handlers continue until
-        their local deadline.
+        An unavailable server is only logged; handlers continue until `limits.local_deadline`.
+        Raises: NameLost if another process has taken the consumer name.
         """
         self._round_began = monotonic()
         try:
-            self._round(stopping=stopping)
+            self._renew_all(stopping=stopping)
         finally:
             self._round_began = None
 
     def is_blocked(self) -> bool:
-        """Return whether the current round has taken half a lease; any thread may ask."""
+        """Return whether the current round has taken over half a lease period. Thread-safe."""
         began = self._round_began
         return began is not None and monotonic() - began > self._limits.lease.total_seconds() / 2
 
-    def _round(self, *, stopping: bool) -> None:
-        held = self._leases.all()
-        alive = self._alive(held)
-        if stopping and self._refunds:
-            # Not for revoked leases: if a handler hangs and the process ends, that start counts.
-            self._refund_starts(alive)
-        self._beat(alive)
+    def _renew_all(self, *, stopping: bool) -> None:
+        runs = self._leases.all()
+        live_runs = self._revoke_stalled(runs)
+        if stopping and self._may_refund:
+            # Revoked leases get no refund, so that a hang counts against its job.
+            self._refund_starts(live_runs)
+        self._renew_leases(live_runs)
         try:
-            self._renew(alive)
-            self._name.keep()
-        except StreamUnavailable as silent:
-            structlog.get_logger().warning("renewal.unknown", error=str(silent))
+            self._renew_deliveries(live_runs)
+            self._name_lock.keep()
+        except StreamUnavailable as error:
+            structlog.get_logger().warning("renewal.unknown", error=str(error))
 
     def stuck(self) -> Sequence[ActiveLease]:
-        """Return the leases whose handler still runs a lease length after it was revoked."""
-        return [held for held in self._leases.all() if held.is_unresponsive()]
+        """Return the leases whose handler still runs a full lease period after revocation."""
+        return [run for run in self._leases.all() if run.is_unresponsive()]
 
     def keep_starts(self) -> None:
-        """Stop refunding starts: the process ends by a fault that a job may have caused."""
-        self._refunds = False
+        """Disable `_refund_starts`, because a job may have caused the worker's shutdown."""
+        self._may_refund = False
 
-    def _alive(self, held: Sequence[ActiveLease]) -> list[ActiveLease]:
-        for one in held:
-            if one.is_stalled() and not one.ended:
-                one.revoke(f"no progress for {self._limits.stall.total_seconds():g} s")
-        return [one for one in held if one.revoked_at is None]
+    def _revoke_stalled(self, runs: Sequence[ActiveLease]) -> list[ActiveLease]:
+        """Revoke the leases of stalled jobs, and return the leases that are not revoked."""
+        for run in runs:
+            if run.is_stalled() and not run.ended:
+                run.revoke(f"no progress for {self._limits.stall.total_seconds():g} s")
+        return [run for run in runs if run.revoked_at is None]
 
-    def _beat(self, alive: Sequence[ActiveLease]) -> None:
-        if not alive:
+    def _renew_leases(self, live_runs: Sequence[ActiveLease]) -> None:
+        if not live_runs:
             return
-        sent = self._clock.monotonic()
+        sent_at = self._clock.monotonic()
         try:
-            still_ours = self._jobs.beat([one.lease for one in alive])
-        except DatabaseUnavailable as silent:
-            structlog.get_logger().warning("heartbeat.unknown", error=str(silent))
+            renewed_ids = self._jobs.beat([run.lease for run in live_runs])
+        except DatabaseUnavailable as error:
+            structlog.get_logger().warning("heartbeat.unknown", error=str(error))
             return
-        for one in alive:
-            if one.lease.job.id in still_ours:
-                one.beaten(sent)
-            elif not one.ended:
-                one.revoke(f"job {one.lease.job.id} was leased again or cancelled")
+        for run in live_runs:
+            if run.lease.job.id in renewed_ids:
+                run.beaten(sent_at)
+            elif not run.ended:
+                run.revoke(f"job {run.lease.job.id} was leased again or cancelled")
 
-    def _renew(self, alive: Sequence[ActiveLease]) -> None:
-        if alive:
-            # Losing a delivery stops no handler: the fence protects its work, and the new holder of
-            # the delivery will settle it.
-            self._acks.renew([one.delivery.token for one in alive])
+    def _renew_deliveries(self, live_runs: Sequence[ActiveLease]) -> None:
+        if live_runs:
+            # A lost delivery stops no handler: the lease still guards the job's writes, and the
+            # delivery's new holder will acknowledge it.
+            self._acks.renew([run.delivery.token for run in live_runs])
 
-    def _refund_starts(self, held: Sequence[ActiveLease]) -> None:
-        """Take back the starts before anything else, so that a kill at the end costs nothing."""
-        due = [one.lease for one in held if _key(one) not in self._refunded]
-        if not due:
+    def _refund_starts(self, runs: Sequence[ActiveLease]) -> None:
+        """Uncount these runs at shutdown, so that a later SIGKILL is not blamed on the jobs.
+
+        Each lease counts as a start, and a job with too many unrefunded starts is given up.
+        """
+        to_refund = [run.lease for run in runs if _refund_key(run) not in self._refunded]
+        if not to_refund:
             return
         try:
-            self._jobs.refund_starts(due)
-        except DatabaseUnavailable as silent:
-            structlog.get_logger().warning("starts.unknown", error=str(silent))
+            self._jobs.refund_starts(to_refund)
+        except DatabaseUnavailable as error:
+            structlog.get_logger().warning("starts.unknown", error=str(error))
             return
-        self._refunded |= {_key(one) for one in held}
+        self._refunded |= {_refund_key(run) for run in runs}
 
 
 def beat_until(
@@ -120,29 +125,27 @@ def beat_until(
     limits: Limits,
     leave: Callable[[int], None],
 ) -> None:
-    """Renew until finished; the body of the daemon thread.
+    """Send heartbeats until `finished` is set.
 
-    Wakes at once when the process is asked to stop, and asks it to when another process has our
-    consumer name. `leave` gets the exit code when a handler does not stop; while it hands back the
-    other jobs, they are renewed.
+    Setting `stopping` triggers an immediate round; losing the consumer name sets `stopping`. If a
+    handler is stuck, `leave` is called with an exit code to shut the worker down. Heartbeats
+    continue while the other jobs are requeued.
     """
-    has_left = False
+    is_exiting = False
     while not finished.is_set():
         try:
             heartbeat.round(stopping=stopping.is_set())
-        except NameLost as lost:
+        except NameLost as error:
             if not stopping.is_set():
-                structlog.get_logger().error("name.lost", error=str(lost))
+                structlog.get_logger().error("name.lost", error=str(error))
                 stopping.set()
                 continue  # the next round refunds the starts, which must not wait
-        if not has_left and (stuck := heartbeat.stuck()):
-            has_left = True
-            structlog.get_logger().error(
-                "handler.stuck", jobs=[held.lease.job.id for held in stuck]
-            )
+        if not is_exiting and (stuck := heartbeat.stuck()):
+            is_exiting = True
+            structlog.get_logger().error("handler.stuck", jobs=[run.lease.job.id for run in stuck])
             leave(EXIT_STUCK)
         (finished if stopping.is_set() else stopping).wait(limits.renew.total_seconds())
 
 
-def _key(held: ActiveLease) -> str:
-    return f"{held.lease.job.id} {held.lease.request}"
+def _refund_key(run: ActiveLease) -> str:
+    return f"{run.lease.job.id} {run.lease.request}"

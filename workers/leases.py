@@ -1,15 +1,16 @@
-"""Turn deliveries into leases, and answer those that got none.
+"""Lease the jobs named by the Redis messages (deliveries) that a worker has received.
 
-When a delivery gets no lease, its message is treated as follows:
+A lease is the expiring right to run a job, granted by PostgreSQL. A *suspect* is a job that may
+have crashed earlier workers. When a job is not leased, the reason decides what happens to its
+message:
 
-- Another worker has the job: it is left pending.
-- The job is in the other pool: it is moved. That is tested first, so that a stray message leaves
-  the wrong stream at once.
-- The job has ended, or is not due or admitted: it is removed.
-- No starts are left, there is no such job, or it is unreadable: it is dead-lettered.
-- The kind of job is unknown: it is removed, and the job is offered again after a minute.
-- This worker already runs a suspect job: it is kept, and now and then offered to other workers.
-- Its format version is unknown: it is left for a newer worker, up to 20 deliveries.
+- Another worker has the job: leave the message pending.
+- The job is in the other pool: move the stray message there, even if the job is running.
+- The job has ended, or is not yet due or admitted to the stream: delete the message.
+- The job crashed too often or does not exist, or the message is malformed: dead-letter it.
+- The job's kind is unknown: delete the message; the job is published again after a minute.
+- The job is a suspect: keep the message for `lease_suspect` or `offer_suspects`.
+- The format version is unknown: leave the message for a newer worker, for up to 20 deliveries.
 """
 
 import math
@@ -37,7 +38,7 @@ REPEAT_SECONDS = 0.1
 
 
 class Leasing:
-    """Leases jobs for the deliveries of a read."""
+    """Takes leases on behalf of a worker's main loop."""
 
     def __init__(
         self,
@@ -49,7 +50,7 @@ class Leasing:
         admitter: Admitter,
         showing_life: Callable[[], AbstractContextManager[None]] = nullcontext,
     ) -> None:
-        """Keep the ports of one consumer in one pool."""
+        """`showing_life` keeps the worker marked as alive in Redis during a lease request."""
         self._jobs = ports.jobs
         self._acks = ports.acks
         self._leases = leases
@@ -59,115 +60,118 @@ class Leasing:
         self._clock = ports.clock
         self._admitter = admitter
         self._showing_life = showing_life
-        self._offer_at = -math.inf
+        self._next_offer_at = -math.inf
 
     def lease(self, deliveries: Sequence[Delivery]) -> Sequence[ActiveLease]:
-        """Lease what can be leased, and answer the rest.
+        """Try to lease the deliveries' jobs, and return the granted leases.
 
-        Raises: StreamUnavailable, DatabaseUnavailable. Deliveries without an answer stay pending
-        under our name until they are recovered.
+        Raises: StreamUnavailable, DatabaseUnavailable. Unhandled deliveries then stay pending under
+        this consumer until they are recovered.
         """
         by_job: dict[int, Delivery] = {}
-        for delivery in self._readable(deliveries):
+        for delivery in self._filter_readable(deliveries):
             if delivery.job_id is not None:
                 by_job.setdefault(delivery.job_id, delivery)
         if not by_job:
             return ()
         with self._showing_life():
-            return self._lease(by_job, suspects=False)
+            return self._lease_jobs(by_job, suspects=False)
 
     def lease_suspect(self) -> Sequence[ActiveLease]:
-        """Lease one job that may have killed its last worker, unless such a job runs here.
+        """Lease one waiting suspect, unless this worker is already running a suspect.
 
-        So a job that kills its workers never counts a start against another such job, and a healthy
-        one that was beside it stores something before it is beside it again. The job whose last
-        lease is oldest is first, so none waits twice for a job that keeps killing its workers.
+        A crash makes suspects of innocent jobs too. Running suspects singly keeps the next crash
+        from counting against them, and lets them save a step. The least recently leased job goes
+        first, so that no job waits twice for the real culprit.
         """
         suspects = self._leases.suspects
-        if not suspects or self._runs_suspect():
+        if not suspects or self._is_running_suspect():
             return ()
         job_id = min(suspects, key=lambda job_id: suspects[job_id][0])
         _, delivery = suspects.pop(job_id)
         with self._showing_life():
-            return self._lease({job_id: delivery}, suspects=True)
+            return self._lease_jobs({job_id: delivery}, suspects=True)
 
     def offer_suspects(self) -> None:
-        """Publish the waiting suspects again, once a heartbeat, for a worker that runs none.
+        """Republish the waiting suspects for other workers, at most once per heartbeat.
 
-        Call this only when the stream is empty, so that the jobs lose no place in line. Without
-        another free worker they come back at once.
+        Call this only when the stream is empty, so that the jobs lose no queue position. If no
+        other worker is free, this worker receives them again immediately.
         """
         suspects, now = self._leases.suspects, self._clock.monotonic()
-        if suspects and now >= self._offer_at and self._runs_suspect():
-            self._offer_at = now + self._limits.renew.total_seconds()
-            in_turn = sorted(suspects.values(), key=lambda waiting: waiting[0])
-            with suppress(StreamUnavailable):  # They go on waiting here.
-                self._acks.move([delivery for _, delivery in in_turn], self._pool)
+        if suspects and now >= self._next_offer_at and self._is_running_suspect():
+            self._next_offer_at = now + self._limits.renew.total_seconds()
+            oldest_first = sorted(suspects.values(), key=lambda waiting: waiting[0])
+            with suppress(StreamUnavailable):  # The suspects then keep waiting here.
+                self._acks.move([delivery for _, delivery in oldest_first], self._pool)
                 suspects.clear()
 
-    def _runs_suspect(self) -> bool:
-        return any(held.is_suspect for held in self._leases.all())
+    def _is_running_suspect(self) -> bool:
+        return any(active.is_suspect for active in self._leases.all())
 
-    def _lease(self, by_job: Mapping[int, Delivery], *, suspects: bool) -> Sequence[ActiveLease]:
-        asked = self._clock.monotonic()
-        answers = self._take(list(by_job), suspects=suspects)
+    def _lease_jobs(
+        self, by_job: Mapping[int, Delivery], *, suspects: bool
+    ) -> Sequence[ActiveLease]:
+        requested_at = self._clock.monotonic()
+        results = self._request_leases(list(by_job), suspects=suspects)
         log = structlog.get_logger().bind(pool=str(self._pool), consumer=self._holder.consumer)
-        held = []
+        granted = []
         refused = []
         with batched():
             for job_id, delivery in by_job.items():
-                match answers[job_id]:
+                match results[job_id]:
                     case Lease() as lease:
-                        held.append(self._begin(lease, delivery, asked))
+                        granted.append(self._register_lease(lease, delivery, requested_at))
                         _log_lease(log, lease)
                     case LeaseRefusal() as refusal:
                         refused.append((delivery, refusal))
-        self._answer(refused)
-        if held:
-            # These messages no longer wait, so the stream has room for those whose turn is next.
+        self._handle_refusals(refused)
+        if granted:
+            # Leasing has made room in the stream for the next waiting jobs.
             self._admitter.wake(())
-        return held
+        return granted
 
-    def _begin(self, lease: Lease, delivery: Delivery, asked: float) -> ActiveLease:
-        held = ActiveLease(
-            lease, delivery, limits=self._limits, now=self._clock.monotonic, asked=asked
+    def _register_lease(self, lease: Lease, delivery: Delivery, requested_at: float) -> ActiveLease:
+        active = ActiveLease(
+            lease, delivery, limits=self._limits, now=self._clock.monotonic, asked=requested_at
         )
-        self._leases.add(held)
-        return held
+        self._leases.add(active)
+        return active
 
-    def _take(
+    def _request_leases(
         self, job_ids: Sequence[int], *, suspects: bool
     ) -> Mapping[int, Lease | LeaseRefusal]:
-        """Request leases, again under the same request id while no answer comes."""
-        request = uuid.uuid4().hex
-        takings = [LeaseRequest(job_id, request) for job_id in job_ids]
-        give_up = self._clock.monotonic() + self._limits.lease.total_seconds() / 2
+        """Request leases, retrying under the same request ID for up to half a lease period."""
+        request_id = uuid.uuid4().hex
+        requests = [LeaseRequest(job_id, request_id) for job_id in job_ids]
+        deadline = self._clock.monotonic() + self._limits.lease.total_seconds() / 2
         while True:
             try:
                 return self._jobs.take_lease(
-                    takings, holder=self._holder, pool=self._pool, suspects=suspects
+                    requests, holder=self._holder, pool=self._pool, suspects=suspects
                 )
             except DatabaseUnavailable:
-                if self._clock.monotonic() > give_up:
+                if self._clock.monotonic() > deadline:
                     raise
                 self._clock.sleep(REPEAT_SECONDS)
 
-    def _answer(self, refused: Sequence[tuple[Delivery, LeaseRefusal]]) -> None:
+    def _handle_refusals(self, refused: Sequence[tuple[Delivery, LeaseRefusal]]) -> None:
         for delivery, refusal in refused:
             if refusal.why is RefusalReason.SUSPECT:
                 self._leases.suspects[refusal.job_id] = refusal.leased_at, delivery
-            mine = self._leases.of(refusal.job_id) if refusal.why is RefusalReason.HELD else None
-            if mine is not None:
+            running = self._leases.of(refusal.job_id) if refusal.why is RefusalReason.HELD else None
+            if running is not None:
                 # Redis lost the first message of a job that we are running: from now on this
-                # delivery is the one to renew and to settle.
-                mine.delivery = delivery
+                # delivery is the one to renew and to acknowledge.
+                running.delivery = delivery
         try:
             answer(refused, acks=self._acks)
-        except StreamUnavailable as silent:
-            # The jobs leased by the same call must run all the same.
-            structlog.get_logger().warning("deliveries.left", count=len(refused), error=str(silent))
+        except StreamUnavailable as error:
+            # Do not raise: the other jobs of this batch are leased and must still run.
+            structlog.get_logger().warning("deliveries.left", count=len(refused), error=str(error))
 
-    def _readable(self, deliveries: Sequence[Delivery]) -> list[Delivery]:
+    def _filter_readable(self, deliveries: Sequence[Delivery]) -> list[Delivery]:
+        """Return the deliveries with a job ID, and dead-letter those that no worker can parse."""
         readable = []
         for delivery in deliveries:
             if delivery.job_id is not None:

@@ -14,13 +14,13 @@ _RETRY_SECONDS = 5.0
 
 
 class LoginWatcher:
-    """Tries new logins once a lease. Any thread may read `refusal`."""
+    """Tests new connections once per lease period. Any thread may read `refusal`."""
 
     def __init__(
         self, log_in: Callable[[], None], *, lease: timedelta, now: Callable[[], float]
     ) -> None:
         self.refusal = ""
-        """The last error, once all logins have failed for a lease."""
+        """The last error, once logins have kept failing for a lease period; else empty."""
         self._log_in = log_in
         self._lease_seconds = lease.total_seconds()
         self._now = now
@@ -40,7 +40,7 @@ class LoginWatcher:
         return self._lease_seconds
 
     def watch(self, stopping: Signal) -> None:
-        """Poll until the worker stops; the body of a thread."""
-        pause = self._lease_seconds
-        while not stopping.wait(pause):
-            pause = self.poll()
+        """Poll until the worker stops. Runs in its own thread."""
+        delay = self._lease_seconds
+        while not stopping.wait(delay):
+            delay = self.poll()

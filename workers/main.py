@@ -1,4 +1,4 @@
-"""A worker process: from settings to its exit code."""
+"""The entry point of `ppcfetch worker`: set up signals and connections, and run the worker."""
 
 import gc
 import os
@@ -28,13 +28,13 @@ def run_worker(
     alive_file: Path | None = None,
     opening: Callable[..., AbstractContextManager[WorkerPorts]] = open_worker,
 ) -> int:
-    """Work until SIGTERM or SIGINT, hand back running jobs, and return the exit code.
+    """Run jobs until SIGTERM or SIGINT, requeue the running jobs, and return the exit code.
 
-    A second signal ends the process at once; nothing is lost by that. `opening` opens the ports and
-    closes them; crash tests watch them through it.
-    Raises: ConfigurationError when the database, Redis or the settings cannot work.
+    A second signal exits immediately, which loses no job. `opening` opens and closes the worker's
+    connections; crash tests replace it to observe them.
+    Raises: ConfigurationError if the database, Redis or the settings are unusable.
     """
-    work = Work(
+    config = Work(
         pool=pool,
         threads=threads,
         limits=settings.limits,
@@ -43,22 +43,22 @@ def run_worker(
         alive_file=alive_file,
     )
     limit_free_memory()
-    system = SystemThreads()
-    stopping = system.signal()
+    system_threads = SystemThreads()
+    stopping = system_threads.signal()
 
     def stop() -> None:
         if stopping.is_set():
             os._exit(EXIT_SECOND_SIGNAL)
         stopping.set()
 
-    # Before a consumer name is taken, so that a stop during the start frees that name too.
+    # Install this before locking a consumer name, so that a stop during start-up releases the name.
     on_signals((signal.SIGTERM, signal.SIGINT), stop)
     with (
         opening(settings, pool=pool, threads=threads) as ports,
         repeating("memory", release_memory, RELEASE_EVERY),
     ):
-        worker = WorkerPool(ports, work, system, stopping)
+        worker = WorkerPool(ports, config, system_threads, stopping)
         gc.freeze()  # Otherwise every full collection stops all jobs to look through the libraries.
-        if code := worker.run():
+        if exit_code := worker.run():
             ports.note_failure()
-        return code
+        return exit_code

@@ -1,4 +1,10 @@
-"""A worker process of one pool: its loop, its threads, and how it ends."""
+"""The main loop of a worker process, its helper threads, and its shutdown.
+
+A worker serves one pool of jobs, interactive or bulk. The main loop receives job messages
+(deliveries) from Redis, leases the jobs in PostgreSQL, and runs each in a free thread (a slot).
+Helper threads renew the leases (heartbeat), record outcomes (settler), publish waiting jobs
+(admitter), wake rate-limited jobs (caller) and do periodic maintenance (sweeper).
+"""
 
 import os
 import traceback
@@ -43,15 +49,15 @@ EXIT_THREAD_DIED = 71
 
 @dataclass(frozen=True, slots=True)
 class Work:
-    """What a worker process does, and within which limits."""
+    """The configuration of a worker process."""
 
     pool: Pool
     threads: int
     limits: Limits
     sweep: timedelta
-    """The time between two sweeps."""
+    """The interval between the sweeper's maintenance rounds."""
     budget: Budget | None = None
-    """How long a job may run before others have their turn."""
+    """How long a job may run before it yields to other jobs."""
     poll: timedelta = timedelta(seconds=0.5)
     """How often to ask whether the pool is paused."""
     alive_file: Path | None = None
@@ -59,7 +65,7 @@ class Work:
 
 
 class WorkerPool:
-    """One worker process of a pool: a number of threads, each with one leased job."""
+    """A worker process, which runs up to `Work.threads` jobs concurrently."""
 
     def __init__(
         self, ports: WorkerPorts, work: Work, threads: Threads, stopping: Signal | None = None
@@ -69,7 +75,7 @@ class WorkerPool:
         self.leases = ActiveLeases()
         self._finished = threads.signal()
         self._ports = ports
-        self._work = work
+        self._config = work
         self._threads = threads
         self._exit_code = EXIT_OK
         self._alive_file = AliveFile(work.alive_file) if work.alive_file else None
@@ -96,15 +102,15 @@ class WorkerPool:
             admitter=self._admitter,
             showing_life=self._sign_of_life.leasing,
         )
-        self._caller = threads.signal()
+        self._permit_wakeup = threads.signal()
         self._settler = Settler(
             ports,
             leases=self.leases,
             admitter=self._admitter,
             ended=threads.mailbox(),
-            caller=self._caller,
+            caller=self._permit_wakeup,
         )
-        consumer = Consumer(
+        runner = Consumer(
             handlers=ports.handlers,
             clock=ports.clock,
             stopping=self.stopping,
@@ -113,15 +119,15 @@ class WorkerPool:
             max_attempts=work.limits.max_attempts,
             has_waiting_suspects=lambda: bool(self.leases.suspects),
         )
-        self.slots = Slots(work.threads, consumer=consumer, settler=self._settler, threads=threads)
+        self.slots = Slots(work.threads, consumer=runner, settler=self._settler, threads=threads)
 
     def run(self) -> int:
-        """Work until asked to stop, hand back running jobs, and return the exit code."""
-        holder, work = self._ports.holder, self._work
+        """Run jobs until `stopping` is set, requeue the running jobs, and return the exit code."""
+        holder, work = self._ports.holder, self._config
         log = structlog.get_logger().bind(consumer=holder.consumer, pool=str(work.pool))
         self._start_threads()
         log.info("worker.started", threads=work.threads, pid=os.getpid(), process=holder.process)
-        self._loop()
+        self._main_loop()
         log.info("worker.draining", running=len(self.leases.all()))
         self._ports.hurry()
         self._drain()
@@ -130,57 +136,59 @@ class WorkerPool:
         return self._exit_code
 
     def _start_threads(self) -> None:
-        beat = partial(
+        send_heartbeats = partial(
             beat_until,
             self._finished,
             heartbeat=self._heartbeat,
             stopping=self.stopping,
-            limits=self._work.limits,
-            leave=self._leave,
+            limits=self._config.limits,
+            leave=self._shut_down,
         )
-        sweeper = Sweeper(self._ports, every=self._work.sweep)
-        self.slots.open(self._start)
-        self._start("admitter", self._admitter.run)
+        sweeper = Sweeper(self._ports, every=self._config.sweep)
+        self.slots.open(self._start_thread)
+        self._start_thread("admitter", self._admitter.run)
         if call_next := self._ports.call_next:
-            calling = partial(call_in_turn, call_next, woken=self._caller, idle=self._work.sweep)
-            self._start("caller", calling)
-        self._start("settler", self._settler.run)
-        self._start("sweeper", partial(sweeper.run, self.stopping))
-        self._start("heartbeat", beat)
-        self._start("sign-of-life", self._sign_of_life.run)
-        watch = partial(
+            wake_jobs = partial(
+                call_in_turn, call_next, woken=self._permit_wakeup, idle=self._config.sweep
+            )
+            self._start_thread("caller", wake_jobs)
+        self._start_thread("settler", self._settler.run)
+        self._start_thread("sweeper", partial(sweeper.run, self.stopping))
+        self._start_thread("heartbeat", send_heartbeats)
+        self._start_thread("sign-of-life", self._sign_of_life.run)
+        watch_pauses = partial(
             self._pause_watcher.watch,
             self.stopping,
-            self._work.poll,
+            self._config.poll,
             is_idle=lambda: not (self.leases.all() or self.leases.suspects),
-            while_idle=self._work.limits.renew,
+            while_idle=self._config.limits.renew,
         )
-        self._start("pause-watcher", watch)
-        self._start("end", self._end_in_time)
-        if file := self._work.alive_file:
-            self._start("login-watcher", partial(self._login_watcher.watch, self.stopping))
-            self._start("health", partial(report_problems, self.stopping, self._problem, file))
+        self._start_thread("pause-watcher", watch_pauses)
+        self._start_thread("end", self._enforce_shutdown_timeout)
+        if file := self._config.alive_file:
+            self._start_thread("login-watcher", partial(self._login_watcher.watch, self.stopping))
+            self._start_thread(
+                "health", partial(report_problems, self.stopping, self._health_problem, file)
+            )
         self._admitter.wake(())  # there may be jobs that nothing has admitted yet
 
-    def _loop(self) -> None:
-        pause, longest = 0.0, min(MAX_PAUSE_SECONDS, self._work.limits.renew.total_seconds())
-        while not self.stopping.wait(pause):
+    def _main_loop(self) -> None:
+        delay, max_delay = 0.0, min(MAX_PAUSE_SECONDS, self._config.limits.renew.total_seconds())
+        while not self.stopping.wait(delay):
             self._report_alive()
             if self._pause_watcher.paused.is_set():
-                pause = WAIT_WHILE_PAUSED_SECONDS
+                delay = WAIT_WHILE_PAUSED_SECONDS
                 continue
             try:
-                self._turn()
-            except Unavailable as unavailable:
-                pause = min(max(pause * 2, FIRST_PAUSE_SECONDS), longest)
-                structlog.get_logger().warning(
-                    "receiver.paused", error=str(unavailable), seconds=pause
-                )
+                self._fill_slots()
+            except Unavailable as error:
+                delay = min(max(delay * 2, FIRST_PAUSE_SECONDS), max_delay)
+                structlog.get_logger().warning("receiver.paused", error=str(error), seconds=delay)
             except Exception:  # noqa: BLE001 - one odd delivery must not stop the whole pool
-                pause = MAX_PAUSE_SECONDS
-                structlog.get_logger().exception("receiver.failed", seconds=pause)
+                delay = MAX_PAUSE_SECONDS
+                structlog.get_logger().exception("receiver.failed", seconds=delay)
             else:
-                pause = 0.0
+                delay = 0.0
 
     def _report_alive(self) -> None:
         if self._alive_file:
@@ -189,9 +197,9 @@ class WorkerPool:
             with suppress(OSError):
                 notify_systemd()
 
-    def _problem(self) -> str:
-        """Return why this worker can keep no lease, or an empty text."""
-        if cause := self._pause_watcher.database_problem(self._work.limits.lease):
+    def _health_problem(self) -> str:
+        """Return why this worker is unhealthy, or an empty string if it is healthy."""
+        if cause := self._pause_watcher.database_problem(self._config.limits.lease):
             return f"it can renew no lease: {cause}; it continues when the database lets it in"
         if cause := self._login_watcher.refusal:
             return f"it cannot log in: {cause}; after a change of password, start it again"
@@ -199,55 +207,55 @@ class WorkerPool:
             return "its heartbeat is blocked; ppcfetch doctor says whether the servers answer"
         return ""
 
-    def _turn(self) -> None:
-        """Fill free slots once, with a suspect job if it is the turn of one."""
-        free = self.slots.wait(WAIT_FOR_SLOT_SECONDS)
-        if not free:
+    def _fill_slots(self) -> None:
+        """Start jobs in the free slots. A job suspected of crashing workers is tried first."""
+        free_slots = self.slots.wait(WAIT_FOR_SLOT_SECONDS)
+        if not free_slots:
             return
         leased = self._leasing.lease_suspect()
         if not leased:
-            deliveries = self._receiver.receive(free)
+            deliveries = self._receiver.receive(free_slots)
             if not deliveries:
                 self._leasing.offer_suspects()
             elif self.stopping.is_set() or self._pause_watcher.is_paused():
-                # Not leased yet, so there is no row to change: let others have them at once.
-                self._ports.acks.move(deliveries, self._work.pool)
+                # The jobs are not leased yet, so republishing is enough to hand them to others.
+                self._ports.acks.move(deliveries, self._config.pool)
                 return
             leased = self._leasing.lease(deliveries)
-        for held in leased:
-            self.slots.start(held)
+        for active in leased:
+            self.slots.start(active)
 
     def _drain(self) -> None:
-        """Wait until every run has been handed back, except those that do not stop."""
-        while any(not held.is_unresponsive() for held in self.leases.all()):
+        """Wait until every running job has ended or been requeued, except unresponsive jobs."""
+        while any(not active.is_unresponsive() for active in self.leases.all()):
             self._finished.wait(WAIT_FOR_SETTLING_SECONDS)
 
-    def _end_in_time(self) -> None:
-        """End a process that was asked to and cannot, because a server never answers.
+    def _enforce_shutdown_timeout(self) -> None:
+        """Force an exit if shutdown hangs, as it does when a server never responds.
 
-        A drain needs no more than the stall limit: longer than that no handler keeps its lease.
+        The timeout is the stall limit, after which a handler would lose its lease anyway.
         """
         self.stopping.wait()
-        if not self._finished.wait(self._work.limits.stall.total_seconds()):
-            running = [held.lease.job.id for held in self.leases.all()]
+        if not self._finished.wait(self._config.limits.stall.total_seconds()):
+            running = [active.lease.job.id for active in self.leases.all()]
             structlog.get_logger().error("worker.stuck", running=running)
             self._threads.dump()
             self._threads.exit(self._exit_code or EXIT_STUCK)
 
-    def _leave(self, code: int) -> None:
-        """End the process with an exit code, after a drain of a lease at most."""
+    def _shut_down(self, code: int) -> None:
+        """Begin a shutdown with this exit code, and force the exit after one lease period."""
         self._exit_code = code
         if code == EXIT_STUCK:
             self._threads.dump()
         self.stopping.set()
-        self._threads.start("leave", self._exit_after_a_lease)
+        self._threads.start("leave", self._exit_after_lease_period)
 
-    def _exit_after_a_lease(self) -> None:
-        self._ports.clock.sleep(self._work.limits.lease.total_seconds())
+    def _exit_after_lease_period(self) -> None:
+        self._ports.clock.sleep(self._config.limits.lease.total_seconds())
         self._threads.exit(self._exit_code)
 
-    def _start(self, name: str, body: Callable[[], object]) -> None:
-        """Start a thread; a worker without its settler or heartbeat must not look alive."""
+    def _start_thread(self, name: str, body: Callable[[], object]) -> None:
+        """Start a thread whose crash shuts the worker down, so it cannot falsely look healthy."""
 
         def guarded() -> None:
             try:
@@ -255,9 +263,9 @@ class WorkerPool:
             except Exception as error:  # noqa: BLE001 - whatever it is, the process has to end
                 structlog.get_logger().error("thread.died", thread=name, error=repr(error))
                 traceback.print_exception(error)
-                # A job that makes a thread die would do so in every process, and never use up its
-                # starts.
+                # Count this as a crash of the running jobs. Otherwise a job that kills a thread
+                # would do so in every worker, and never be given up.
                 self._heartbeat.keep_starts()
-                self._leave(EXIT_THREAD_DIED)
+                self._shut_down(EXIT_THREAD_DIED)
 
         self._threads.start(name, guarded)

@@ -1,4 +1,9 @@
-"""Find work for free slots: deliveries whose worker is gone, then new messages."""
+"""Find work for a worker's free threads: first abandoned Redis messages, then new messages.
+
+A delivery is a stream message that a consumer has received but not acknowledged. About once a
+second, the receiver scans the deliveries of all consumers, and takes over those whose worker has
+died or let the lease on the job expire. The main loop in `workers.pool` then leases the jobs.
+"""
 
 import math
 from collections.abc import Sequence
@@ -14,16 +19,15 @@ from workers.repair import Repair
 LOOK = 100
 MAX_BLOCK = timedelta(seconds=2)
 _MIN_BLOCK = timedelta(milliseconds=10)
-_SOON = 0.25
-"""The share of the time between two looks after which something that is awaited is tested again."""
-_MAX_HOLD_BACK_SECONDS = 2.0
+_QUICK_POLL_FRACTION = 0.25
+"""The fraction of the scan interval to wait when a change is expected soon."""
+_MAX_STARTUP_WAIT_SECONDS = 2.0
 
 
 class Receiver:
-    """The receiving end of a worker; only one thread may use it."""
+    """Receives and recovers deliveries for one worker. Not thread-safe."""
 
     def __init__(self, ports: WorkerPorts, *, leases: ActiveLeases, limits: Limits) -> None:
-        """Start with what an earlier process of our consumer name left pending."""
         self._deliveries = ports.deliveries
         self._jobs = ports.jobs
         self._consumer = ports.holder.consumer
@@ -31,10 +35,10 @@ class Receiver:
         self._limits = limits
         self._clock = ports.clock
         self._is_starting = True
-        self._hold_back_until: float | None = None
-        self._look_at = self._clock.monotonic()
-        self._seen_since: dict[Token, float] = {}
-        self._look_every = min(limits.renew.total_seconds(), GRACE_SECONDS)
+        self._startup_deadline: float | None = None
+        self._next_scan_at = self._clock.monotonic()
+        self._first_seen: dict[Token, float] = {}
+        self._scan_interval = min(limits.renew.total_seconds(), GRACE_SECONDS)
         self._deaths = DeathWatch(ports)
         self._repair = Repair(ports, leases=leases, limits=limits)
 
@@ -44,95 +48,108 @@ class Receiver:
         Raises: StreamUnavailable, DatabaseUnavailable.
         """
         try:
-            recovered = self._recover(free) or self._await_interrupted(free)
-            return recovered or self._deliveries.receive(free, self._until_next_look())
+            recovered = self._recover(free) or self._recover_at_startup(free)
+            return recovered or self._deliveries.receive(free, self._read_timeout())
         except Unavailable:
             self._leases.needs_repair = True
             self._deaths.begin_look()
-            self._look_at = -math.inf
+            self._next_scan_at = -math.inf
             raise
 
-    def _await_interrupted(self, free: int) -> Sequence[Delivery]:
-        """At the start, hold back new jobs until a worker that seems dead has had its second look.
+    def _recover_at_startup(self, free: int) -> Sequence[Delivery]:
+        """At start-up, wait briefly to confirm another worker's death, and recover its jobs.
 
-        New jobs would otherwise fill every slot, and a worker without a free slot does not look.
+        Otherwise new jobs would fill every thread, and a worker without a free thread never scans.
         """
-        if self._hold_back_until is None:
-            self._hold_back_until = self._clock.monotonic() + _MAX_HOLD_BACK_SECONDS
-        while (left := self._hold_back_until - self._clock.monotonic()) > 0:
-            may_expire_in_time = self._deaths.is_in_doubt and left > GRACE_SECONDS
+        if self._startup_deadline is None:
+            self._startup_deadline = self._clock.monotonic() + _MAX_STARTUP_WAIT_SECONDS
+        while (remaining := self._startup_deadline - self._clock.monotonic()) > 0:
+            may_expire_in_time = self._deaths.is_in_doubt and remaining > GRACE_SECONDS
             if not (self._deaths.needs_second_look or may_expire_in_time):
                 break
-            self._clock.sleep(min(self._until_next_look().total_seconds(), left))
+            self._clock.sleep(min(self._read_timeout().total_seconds(), remaining))
             if claimed := self._recover(free):
                 return claimed
-        self._hold_back_until = -math.inf
+        self._startup_deadline = -math.inf
         return ()
 
-    def _until_next_look(self) -> timedelta:
-        left = timedelta(seconds=self._look_at - self._clock.monotonic())
-        if self._leases.suspects:  # No message announces their turn.
-            left = min(left, timedelta(seconds=self._look_every * _SOON))
-        return min(max(left, _MIN_BLOCK), MAX_BLOCK)
+    def _read_timeout(self) -> timedelta:
+        remaining = timedelta(seconds=self._next_scan_at - self._clock.monotonic())
+        # Jobs suspected of crashing workers wait in memory, so no message will wake us for them.
+        if self._leases.suspects:
+            remaining = min(
+                remaining, timedelta(seconds=self._scan_interval * _QUICK_POLL_FRACTION)
+            )
+        return min(max(remaining, _MIN_BLOCK), MAX_BLOCK)
 
     def _recover(self, free: int) -> Sequence[Delivery]:
-        """Claim deliveries that nobody works on: the one way back for all of them.
+        """Take over up to `free` abandoned deliveries, if a scan is due.
 
-        Looks every second, and to the end of the list: any number of busy ones may come first.
+        All recovery goes through here. The scan may have to read the whole pending list, because
+        any number of running jobs can precede an abandoned job.
         """
         now = self._clock.monotonic()
-        if now < self._look_at:
+        if now < self._next_scan_at:
             return ()
         claimed: list[Delivery] = []
-        pending: set[Token] = set()
+        pending_tokens: set[Token] = set()
         after = "0"
         self._deaths.begin_look()
         self._repair.run_if_needed()
-        while len(claimed) < free and (found := self._deliveries.pending(after, LOOK)):
-            after = found[-1].delivery.token.message_id
-            pending |= {one.delivery.token for one in found}
-            self._note(found)  # before the database is asked, since it may be unavailable
-            wanted = self._unattended(found, now)[: free - len(claimed)]
-            claimed += self._deliveries.claim(wanted) if wanted else ()
+        while len(claimed) < free and (batch := self._deliveries.pending(after, LOOK)):
+            after = batch[-1].delivery.token.message_id
+            pending_tokens |= {entry.delivery.token for entry in batch}
+            self._record_first_seen(batch)  # First, because the database query may fail.
+            abandoned = self._find_abandoned(batch, now)[: free - len(claimed)]
+            claimed += self._deliveries.claim(abandoned) if abandoned else ()
         if claimed:
             self._repair.note_claimed(claimed)
-            self._seen_since |= dict.fromkeys((d.token for d in claimed), self._clock.monotonic())
+            self._first_seen |= dict.fromkeys(
+                (delivery.token for delivery in claimed), self._clock.monotonic()
+            )
         else:
             self._is_starting = False
-            self._seen_since = {t: at for t, at in self._seen_since.items() if t in pending}
-            share = _SOON if self._deaths.is_in_doubt else 1
-            self._look_at = self._clock.monotonic() + self._look_every * share
+            self._first_seen = {
+                token: seen_at
+                for token, seen_at in self._first_seen.items()
+                if token in pending_tokens
+            }
+            fraction = _QUICK_POLL_FRACTION if self._deaths.is_in_doubt else 1
+            self._next_scan_at = self._clock.monotonic() + self._scan_interval * fraction
         return claimed
 
-    def _note(self, found: Sequence[PendingDelivery]) -> None:
-        """Remember since when each token has been the same.
+    def _record_first_seen(self, batch: Sequence[PendingDelivery]) -> None:
+        """Record when each delivery was first seen with its current token.
 
-        What our name holds when we start is from an earlier process, so it is old enough.
+        At start-up, deliveries under our consumer name were left by an earlier process, so they
+        count as infinitely old.
         """
         now = self._clock.monotonic()
-        for token in (one.delivery.token for one in found):
-            is_left = self._is_starting and token.consumer == self._consumer
-            self._seen_since.setdefault(token, -math.inf if is_left else now)
+        for token in (entry.delivery.token for entry in batch):
+            is_inherited = self._is_starting and token.consumer == self._consumer
+            self._first_seen.setdefault(token, -math.inf if is_inherited else now)
 
-    def _unattended(self, found: Sequence[PendingDelivery], now: float) -> list[Delivery]:
-        """Return the deliveries that are a lease old and whose job nobody works on.
+    def _find_abandoned(self, batch: Sequence[PendingDelivery], now: float) -> list[Delivery]:
+        """Return the deliveries that are a lease period old and whose job has no valid lease.
 
-        Redis tells the age, but its clock may have been set back; then our own sightings do. Those
-        of a dead process need not be old, and neither do our own after a server has failed.
+        Redis reports the age; `_first_seen` is the fallback in case its clock was set back. Age is
+        ignored for a dead worker's deliveries, and for our own after a server failure.
         """
-        in_slots = self._leases.message_ids()
-        found = [seen for seen in found if seen.delivery.token.message_id not in in_slots]
-        deliveries = [seen.delivery for seen in found]
-        early = self._deaths.abandoned(deliveries) + self._repair.left_behind(deliveries)
-        left = {delivery.token for delivery in early}
-        seen_before = now - self._limits.lease.total_seconds()
-        old = [
-            one.delivery
-            for one in found
-            if one.delivery.token in left
-            or (one.is_idle or self._seen_since[one.delivery.token] <= seen_before)
+        active_ids = self._leases.message_ids()
+        batch = [entry for entry in batch if entry.delivery.token.message_id not in active_ids]
+        deliveries = [entry.delivery for entry in batch]
+        abandoned_early = self._deaths.abandoned(deliveries) + self._repair.left_behind(deliveries)
+        early_tokens = {delivery.token for delivery in abandoned_early}
+        cutoff = now - self._limits.lease.total_seconds()
+        candidates = [
+            entry.delivery
+            for entry in batch
+            if entry.delivery.token in early_tokens
+            or (entry.is_idle or self._first_seen[entry.delivery.token] <= cutoff)
         ]
-        if not old:
+        if not candidates:
             return []
-        held = self._jobs.actively_held([one.job_id for one in old if one.job_id is not None])
-        return [one for one in old if one.job_id not in held]
+        leased_ids = self._jobs.actively_held(
+            [delivery.job_id for delivery in candidates if delivery.job_id is not None]
+        )
+        return [delivery for delivery in candidates if delivery.job_id not in leased_ids]

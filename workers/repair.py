@@ -1,7 +1,7 @@
-"""After a server has failed, do at once what would otherwise wait for a sweep or a lease.
+"""Repair the queue right after a server failure, without waiting for a sweep or lease expiry.
 
-A failover loses replies, messages and even commits. Jobs are then due without a message, or running
-under a lease of ours that no thread holds, and messages are pending under our name in no slot.
+A failover loses responses, messages and even commits. That can leave due jobs without a message,
+and leases or pending messages that belong to this worker although none of its threads has them.
 """
 
 import math
@@ -17,32 +17,32 @@ from workers.active_leases import ActiveLeases
 
 
 class Repair:
-    """Repairs in every look for a while, since other processes may reconnect later than this."""
+    """Repairs in each of `Receiver`'s scans for a while, as other workers may reconnect later."""
 
     def __init__(self, ports: WorkerPorts, *, leases: ActiveLeases, limits: Limits) -> None:
         self._ports = ports
         self._leases = leases
-        self._length = limits.renew.total_seconds()
-        self._until = -math.inf
+        self._repair_seconds = limits.renew.total_seconds()
+        self._repair_until = -math.inf
         self._has_run = False
-        self._claimed: set[str] = set()
+        self._claimed_ids: set[str] = set()
 
     def run_if_needed(self) -> None:
-        """Repair if something has gone wrong lately.
+        """After a recent failure, expire this worker's stray leases and republish due jobs.
 
-        Only the thread that takes leases may call this, so that none is being taken meanwhile.
+        Call this only from the thread that takes leases, so that no lease request is in progress.
         """
         ports, now = self._ports, self._ports.clock.monotonic()
         if self._leases.needs_repair:
             self._leases.needs_repair = False
-            self._until = now + self._length
-            self._claimed.clear()
+            self._repair_until = now + self._repair_seconds
+            self._claimed_ids.clear()
         self._has_run = False
-        if now >= self._until:
+        if now >= self._repair_until:
             return
         try:
             if ports.presence is not None:
-                running = [held.lease for held in self._leases.all()]
+                running = [active.lease for active in self._leases.all()]
                 ports.presence.expire_dropped(ports.holder, running)
             admit(due=ports.due, publisher=ports.publisher)
             publish_due(ports.due, ports.publisher)
@@ -52,16 +52,16 @@ class Repair:
             self._has_run = True
 
     def left_behind(self, deliveries: Sequence[Delivery]) -> list[Delivery]:
-        """Return those of some deliveries outside the slots that are ours and due for a repair."""
+        """Return this worker's stranded deliveries, given deliveries that it is not working on."""
         return [
             delivery
             for delivery in (deliveries if self._has_run else ())
             if delivery.token.consumer == self._ports.holder.consumer
             and delivery.job_id is not None
-            and delivery.token.message_id not in self._claimed
+            and delivery.token.message_id not in self._claimed_ids
         ]
 
     def note_claimed(self, deliveries: Sequence[Delivery]) -> None:
-        """Repair each message once, so that one that cannot be settled is not claimed in a loop."""
+        """Record recovered messages, so that one that stays pending is not recovered in a loop."""
         if self._has_run:
-            self._claimed |= {delivery.token.message_id for delivery in deliveries}
+            self._claimed_ids |= {delivery.token.message_id for delivery in deliveries}

@@ -1,4 +1,4 @@
-"""The thread that settles the outcomes of runs, several at once."""
+"""The worker thread that settles finished runs: it stores outcomes and acknowledges messages."""
 
 from collections.abc import Sequence
 
@@ -17,7 +17,7 @@ REPEAT_SECONDS = 0.1
 
 
 class Settler:
-    """Settles outcomes that fall together in one go, without ever waiting for each other."""
+    """Settles runs in batches of whatever has finished, without waiting for a batch to fill."""
 
     def __init__(
         self,
@@ -28,66 +28,69 @@ class Settler:
         ended: Mailbox,
         caller: Signal | None = None,
     ) -> None:
-        """Keep the ports; `run` is the body of the thread."""
+        """`caller` wakes the thread that serves the jobs waiting for the rate limit."""
         self._jobs = ports.jobs
         self._acks = ports.acks
         self._leases = leases
         self._admitter = admitter
         self._clock = ports.clock
-        self._ended = ended
-        self._caller = caller
+        self._ended_runs = ended
+        self._permit_wakeup = caller
 
     def put(self, held: ActiveLease, ended: Ended) -> None:
-        """Hand over a run that is over; its lease stays active until it is settled."""
+        """Queue a finished run. Its lease stays active until the run is settled."""
         observe("job_run_seconds", self._clock.monotonic() - held.began)
-        self._ended.put((held, ended))
+        self._ended_runs.put((held, ended))
 
     def run(self) -> None:
-        """Settle whatever comes."""
+        """Settle batches as they arrive, forever."""
         while True:
-            self.settle(self._gather())
+            self.settle(self._next_batch())
 
     def settle(self, batch: Sequence[tuple[ActiveLease, Ended]]) -> None:
-        """Settle a batch; while the database is unavailable, as long as the leases may hold."""
-        left, is_complete = list(batch), False
-        while left:
+        """Settle a batch, retrying while the database is down and the leases may be valid."""
+        remaining, is_complete = list(batch), False
+        while remaining:
             try:
-                is_complete = settle([ended for _, ended in left], jobs=self._jobs, acks=self._acks)
-            except DatabaseUnavailable as silent:
-                left = self._still_ours(left, str(silent))
+                is_complete = settle(
+                    [ended for _, ended in remaining], jobs=self._jobs, acks=self._acks
+                )
+            except DatabaseUnavailable as error:
+                remaining = self._drop_lost_leases(remaining, str(error))
                 self._clock.sleep(REPEAT_SECONDS)
             else:
                 break
-        for held, _ in batch:
-            self._leases.drop(held)
-        if not is_complete or len(left) < len(batch):
+        for active, _ in batch:
+            self._leases.drop(active)
+        if not is_complete or len(remaining) < len(batch):
             self._leases.needs_repair = True
-        gave_way = [one for _, one in batch if isinstance(one.outcome, Spill | WaitForPermit)]
-        self._admitter.wake(one.lease.job.id for one in gave_way)
-        if self._caller and any(isinstance(one.outcome, WaitForPermit) for _, one in batch):
-            self._caller.set()
+        yielded = [run for _, run in batch if isinstance(run.outcome, Spill | WaitForPermit)]
+        self._admitter.wake(run.lease.job.id for run in yielded)
+        if self._permit_wakeup and any(isinstance(run.outcome, WaitForPermit) for _, run in batch):
+            self._permit_wakeup.set()
 
-    def _gather(self) -> list[tuple[ActiveLease, Ended]]:
-        batch = [self._ended.get()]
-        # Runs that end at this very moment may put theirs first; nothing waits for them.
+    def _next_batch(self) -> list[tuple[ActiveLease, Ended]]:
+        batch = [self._ended_runs.get()]
+        # Yield to other threads once, so that runs that are just finishing can join the batch.
         self._clock.sleep(0)
-        while not self._ended.empty():
-            batch.append(self._ended.get())
+        while not self._ended_runs.empty():
+            batch.append(self._ended_runs.get())
         return batch
 
-    def _still_ours(
-        self, batch: Sequence[tuple[ActiveLease, Ended]], why: str
+    def _drop_lost_leases(
+        self, batch: Sequence[tuple[ActiveLease, Ended]], database_error: str
     ) -> list[tuple[ActiveLease, Ended]]:
-        kept = []
-        for held, ended in batch:
+        """Drop and log the runs whose lease is lost, and return the others."""
+        remaining = []
+        for active, ended in batch:
             try:
-                held.check()
-            except LeaseLost as lost:
-                count("jobs", "lost", str(held.lease.job.pool))
+                active.check()
+            except LeaseLost as error:
+                count("jobs", "lost", str(active.lease.job.pool))
                 structlog.get_logger().warning(
-                    "lease.lost", job=held.lease.job.id, reason=str(lost), error=why
+                    "lease.lost", job=active.lease.job.id, reason=str(error), error=database_error
                 )
-                self._leases.drop(held)
+                self._leases.drop(active)
             else:
-                kept.append((held, ended))
-        return kept
+                remaining.append((active, ended))
+        return remaining

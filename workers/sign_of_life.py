@@ -1,4 +1,4 @@
-"""Show in Redis that a worker with jobs is alive, whatever becomes of its database sessions.
+"""Renew a short-lived Redis key, so that a worker without database sessions still looks alive.
 
 The thread never waits for the database, and does not depend on noticing that sessions were cut: a
 proxy may close only the server's end. A worker without jobs writes nothing.
@@ -14,12 +14,12 @@ from ppcfetch.queue.worker_ports import WorkerPorts
 from workers.active_leases import ActiveLeases
 from workers.threads import Signal
 
-_EVERY_SECONDS = 0.25
-_LENGTH = timedelta(seconds=0.75)
+_RENEW_SECONDS = 0.25
+_KEY_TTL = timedelta(seconds=0.75)
 
 
 class SignOfLife:
-    """Renews the sign of one process, from its request for a lease until it holds none."""
+    """Renews a worker's key from its first lease request until it holds no more leases."""
 
     def __init__(
         self,
@@ -39,7 +39,7 @@ class SignOfLife:
 
     @contextmanager
     def leasing(self) -> Iterator[None]:
-        """Cover a request for leases, which may be granted long before the reply arrives."""
+        """Renew the key during a lease request, which may be granted long before it returns."""
         self._is_leasing = True
         self._woken.set()
         try:
@@ -48,21 +48,22 @@ class SignOfLife:
             self._is_leasing = False
 
     def run(self) -> None:
-        """Renew whenever the process has jobs; the body of a daemon thread."""
+        """Renew the key whenever the worker has jobs. Runs in a daemon thread."""
         while True:
             self._woken.wait()
             self._woken.clear()
             while self.renew():
-                self._ports.clock.sleep(_EVERY_SECONDS)
+                self._ports.clock.sleep(_RENEW_SECONDS)
 
     def renew(self) -> bool:
-        """Leave a sign if the process has jobs, and return whether it has.
+        """Renew the key if the worker has or is requesting jobs; return whether that is so.
 
-        While the database fails, the sign lasts for a lease, so that a slow moment costs no job.
+        While the database is unreachable the key lasts a lease period, so a late renewal loses no
+        job.
         """
         signs = self._ports.signs_of_life
         if signs is None or not (self._is_leasing or self._leases.all()):
             return False
         with suppress(StreamUnavailable):  # The heartbeat logs it.
-            signs.leave(self._ports.holder.key, self._lease if self._is_cut_off() else _LENGTH)
+            signs.leave(self._ports.holder.key, self._lease if self._is_cut_off() else _KEY_TTL)
         return True

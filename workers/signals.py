@@ -1,8 +1,8 @@
-"""Signals that ask a process to stop, and the one that it gives to show that it works.
+"""Handle stop signals safely, and notify systemd's watchdog.
 
-A handler interrupts the main thread wherever it is, also while it holds the very lock that an
-event needs to be set: the process would then wait for itself, for ever. A handler therefore only
-puts into a queue made for that, and a thread does the rest.
+A signal handler can interrupt the main thread while it holds an event's lock, so setting that event
+in the handler could deadlock. The handler therefore only writes to a `SimpleQueue`, which is
+reentrant, and a separate thread runs the callback.
 """
 
 import os
@@ -14,17 +14,17 @@ from queue import SimpleQueue
 
 
 def on_signals(numbers: Collection[signal.Signals], do: Callable[[], object]) -> None:
-    """Have a thread of its own call `do` for each of these signals; call it in the main thread."""
-    came: SimpleQueue[int] = SimpleQueue()
+    """Run `do` in a background thread on each of these signals. Call from the main thread."""
+    received: SimpleQueue[int] = SimpleQueue()
 
-    def wait_for_them() -> None:
+    def dispatch() -> None:
         while True:
-            came.get()
+            received.get()
             do()
 
-    threading.Thread(target=wait_for_them, name="signals", daemon=True).start()
+    threading.Thread(target=dispatch, name="signals", daemon=True).start()
     for number in numbers:
-        signal.signal(number, lambda number, _frame: came.put(number))
+        signal.signal(number, lambda number, _frame: received.put(number))
 
 
 def notify_systemd() -> None:

@@ -1,4 +1,4 @@
-"""The threads that run jobs."""
+"""A worker's job threads, called slots. The main loop fills them with leased jobs."""
 
 import threading
 from collections.abc import Callable
@@ -25,14 +25,14 @@ class Slots:
         self._jobs = threads.mailbox()
         self._count = count
         self._free = count
-        self._wanted = 0
+        self._awaited_count = 0
         self._lock = threading.Lock()
-        self._enough = threads.signal()
+        self._enough_free = threads.signal()
 
     def open(self, start: Callable[[str, Callable[[], None]], None]) -> None:
         """Start the threads."""
         for number in range(self._count):
-            start(f"slot-{number}", self._serve)
+            start(f"slot-{number}", self._run_jobs)
 
     @property
     def free(self) -> int:
@@ -40,13 +40,13 @@ class Slots:
         return self._free
 
     def wait(self, seconds: float) -> int:
-        """Return how many slots are free, after waiting for one.
+        """Wait up to `seconds` for a free slot, and return the number of free slots.
 
-        If some are busy, wait a moment for the rest: one read for many short jobs costs as much as
-        one read for a single job.
+        Once a slot is free, wait briefly for the others too, because reading many jobs from Redis
+        costs no more than reading one.
         """
-        if self._has(1, seconds):
-            self._has(self._count, LINGER_SECONDS)
+        if self._wait_for_free(1, seconds):
+            self._wait_for_free(self._count, LINGER_SECONDS)
         return self._free
 
     def start(self, held: ActiveLease) -> None:
@@ -55,20 +55,20 @@ class Slots:
             self._free -= 1
         self._jobs.put(held)
 
-    def _has(self, wanted: int, seconds: float) -> bool:
+    def _wait_for_free(self, count: int, seconds: float) -> bool:
         with self._lock:
-            if self._free >= wanted:
+            if self._free >= count:
                 return True
-            self._wanted = wanted
-            self._enough.clear()
-        return self._enough.wait(seconds)
+            self._awaited_count = count
+            self._enough_free.clear()
+        return self._enough_free.wait(seconds)
 
-    def _serve(self) -> None:
+    def _run_jobs(self) -> None:
         while True:
-            held: ActiveLease = self._jobs.get()
-            outcome = self._consumer.run(held)
-            self._settler.put(held, Ended(held.lease, held.delivery, outcome))
+            active: ActiveLease = self._jobs.get()
+            outcome = self._consumer.run(active)
+            self._settler.put(active, Ended(active.lease, active.delivery, outcome))
             with self._lock:
                 self._free += 1
-                if self._free >= self._wanted:
-                    self._enough.set()
+                if self._free >= self._awaited_count:
+                    self._enough_free.set()

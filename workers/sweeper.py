@@ -1,4 +1,9 @@
-"""Sweep at regular intervals, one worker at a time."""
+"""The worker thread that runs the sweep, the queue's periodic maintenance round.
+
+Every worker has this thread, but a lock in the database lets only one of them sweep. The others
+just check whether Redis has lost its data. The sweep's tasks, called chores, are listed in
+`ppcfetch.queue.sweep`. `attempt` runs a task, and returns its result or its error message.
+"""
 
 import threading
 from collections.abc import Callable
@@ -13,74 +18,73 @@ from ppcfetch.queue.worker_ports import WorkerPorts
 from workers.threads import Signal
 
 
-class _InBackground:
-    """A chore in a thread of its own, so that no sweep waits for it."""
+class _BackgroundChore:
+    """Runs a slow chore in a separate thread, so that the sweep does not wait for it."""
 
     def __init__(self, name: str, chore: Callable[[], int]) -> None:
         self._name, self._chore = name, chore
         self._thread: threading.Thread | None = None
-        self._outcome: int | str = 0
+        self._last_result: int | str = 0
 
     def __call__(self) -> int:
-        """Begin a run unless one is under way; return what the last run did, or raise its error."""
-        outcome = self._outcome
+        """Start the chore unless it is running; return its last count, or raise its last error."""
+        result = self._last_result
         if self._thread is None or not self._thread.is_alive():
-            self._outcome = outcome if isinstance(outcome, str) else 0
+            self._last_result = result if isinstance(result, str) else 0
             self._thread = threading.Thread(target=self._run, name=self._name, daemon=True)
             self._thread.start()
-        if isinstance(outcome, str):
-            raise PpcFetchError(outcome)
-        return outcome
+        if isinstance(result, str):
+            raise PpcFetchError(result)
+        return result
 
     def _run(self) -> None:
-        self._outcome = attempt(self._name, self._chore)
+        self._last_result = attempt(self._name, self._chore)
 
 
 class Sweeper:
-    """The sweeper of one process. Errors never end it."""
+    """Tries to sweep at about the interval `every`. Errors are logged and never stop it."""
 
     def __init__(self, ports: WorkerPorts, *, every: timedelta) -> None:
-        """Prepare to sweep at about this interval."""
         self._holder = ports.holder
-        self._due = ports.due
+        self._store = ports.due
         self._publisher = ports.publisher
         self._maintenance = ports.maintenance
         self._schedule = ports.schedule
         self._queue_messages = ports.queue_messages
         self._update_alerts = ports.update_alerts
-        self._judge_wordings = _InBackground("wordings", ports.judge_wordings)
+        self._judge_wordings = _BackgroundChore("wordings", ports.judge_wordings)
         self._idle_chores = ports.idle_chores
-        self._watch = ports.watch
-        self._note_database = ports.note_database
+        self._check_alarms = ports.watch
+        self._report_database_status = ports.note_database
         self._expects_empty_redis = ports.is_first_start
-        self._every = every
+        self._interval = every
         self._clock = ports.clock
-        self._watching: threading.Thread | None = None
+        self._alarm_thread: threading.Thread | None = None
 
     def run(self, stopping: Signal) -> None:
-        """Sweep until asked to stop; the body of a daemon thread."""
-        attempt("look for loss", self._look_for_loss)
-        while not stopping.wait(self._pause_seconds()):
-            done = attempt("round", self._round)
-            self._note_database(done if isinstance(done, str) else None)
-            if done is True:  # The sweep's first chore has looked for a loss.
+        """Sweep until `stopping` is set. Runs in a daemon thread."""
+        attempt("look for loss", self._rebuild_if_lost)
+        while not stopping.wait(self._jittered_interval()):
+            result = attempt("round", self._try_sweep)
+            self._report_database_status(result if isinstance(result, str) else None)
+            if result is True:  # The sweep has already checked Redis for data loss.
                 self._expects_empty_redis = False
-                # Last, so that its thread needs no second connection.
-                attempt("alarms", self._start_watching)
+                # Start after the sweep, so that the alarm thread needs no second connection.
+                attempt("alarms", self._start_alarm_check)
             else:
-                attempt("look for loss", self._look_for_loss)
+                attempt("look for loss", self._rebuild_if_lost)
 
-    def _pause_seconds(self) -> float:
-        return self._every.total_seconds() * (1 - JITTER + 2 * JITTER * self._clock.random())
+    def _jittered_interval(self) -> float:
+        return self._interval.total_seconds() * (1 - JITTER + 2 * JITTER * self._clock.random())
 
-    def _round(self) -> bool:
-        """Sweep if it is our turn, and return whether it was."""
+    def _try_sweep(self) -> bool:
+        """Sweep if this worker gets the lock, and return whether it did."""
         report = sweep(
             self._holder,
-            due=self._due,
+            due=self._store,
             publisher=self._publisher,
             maintenance=self._maintenance,
-            turn=self._every * TURN_IN_ROUNDS,
+            turn=self._interval * TURN_IN_ROUNDS,
             schedule=self._schedule,
             queue_messages=self._queue_messages,
             update_alerts=self._update_alerts,
@@ -89,23 +93,25 @@ class Sweeper:
         )
         if report is None:
             return False
-        if did := {name: count for name, count in asdict(report).items() if count}:
-            structlog.get_logger().info("sweep.done", **did)
+        if counts := {name: count for name, count in asdict(report).items() if count}:
+            structlog.get_logger().info("sweep.done", **counts)
         return True
 
-    def _start_watching(self) -> None:
-        """Look for alarms in another thread: a slow receiver of alarms must not delay a sweep."""
-        if self._watch is None or (self._watching is not None and self._watching.is_alive()):
+    def _start_alarm_check(self) -> None:
+        """Check for alarms in another thread, so that a slow recipient cannot delay a sweep."""
+        if self._check_alarms is None or (
+            self._alarm_thread is not None and self._alarm_thread.is_alive()
+        ):
             return
-        self._watching = threading.Thread(
-            target=attempt, args=["alarms", self._watch], name="alarms", daemon=True
+        self._alarm_thread = threading.Thread(
+            target=attempt, args=["alarms", self._check_alarms], name="alarms", daemon=True
         )
-        self._watching.start()
+        self._alarm_thread.start()
 
-    def _look_for_loss(self) -> None:
-        """Refill a Redis that lost its data at once: any process may."""
+    def _rebuild_if_lost(self) -> None:
+        """Republish the due jobs if Redis has lost its data. This needs no lock."""
         if rebuild_after_loss(
-            due=self._due, publisher=self._publisher, maintenance=self._maintenance
+            due=self._store, publisher=self._publisher, maintenance=self._maintenance
         ):
             log = structlog.get_logger().bind(consumer=self._holder.consumer)
             if self._expects_empty_redis:

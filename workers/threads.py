@@ -1,4 +1,4 @@
-"""Threads and what they wait for; the simulation puts actors on a virtual clock in their place."""
+"""The workers' threading primitives, which simulation tests replace to run on a virtual clock."""
 
 import faulthandler
 import os
@@ -10,27 +10,27 @@ from typing import Any, Protocol
 
 
 class Signal(Protocol):
-    """As `threading.Event`."""
+    """The interface of `threading.Event`; unrelated to operating-system signals."""
 
     def is_set(self) -> bool:
-        """Return whether it is set."""
+        """Return whether the flag is set."""
         ...
 
     def set(self) -> None:
-        """Set it, and wake those that wait."""
+        """Set the flag, and wake the waiting threads."""
         ...
 
     def clear(self) -> None:
-        """Reset it."""
+        """Reset the flag."""
         ...
 
     def wait(self, timeout: float | None = None) -> bool:
-        """Wait until it is set, at most `timeout` seconds; return whether it is."""
+        """Wait up to `timeout` seconds for the flag; return whether it is set."""
         ...
 
 
 class Mailbox(Protocol):
-    """As `queue.SimpleQueue`."""
+    """The interface of `queue.SimpleQueue`."""
 
     def put(self, item: Any) -> None:
         """Add an item."""
@@ -41,12 +41,12 @@ class Mailbox(Protocol):
         ...
 
     def empty(self) -> bool:
-        """Return whether there is none now."""
+        """Return whether the mailbox is empty."""
         ...
 
 
 class Threads(Protocol):
-    """What a worker process is made of."""
+    """Creates a worker's threads, events and queues, and ends its process."""
 
     def signal(self) -> Signal:
         """Return a new signal."""
@@ -89,7 +89,7 @@ class SystemThreads:
         faulthandler.dump_traceback(file=sys.stderr, all_threads=True)
 
     def exit(self, code: int) -> None:
-        """Leave without cleaning up: what matters is in the database."""
+        """Exit without clean-up, which is safe because the jobs' state is in the database."""
         sys.stdout.flush()
         sys.stderr.flush()
         os._exit(code)
