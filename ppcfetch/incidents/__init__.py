@@ -1,4 +1,5 @@
-"""Three incidents that this product was built to prevent, replayed on temporary servers.
+"""Replays of three queue outages that ppcfetch is built to prevent, for `ppcfetch incident`.
 
-Each replay runs the usual code first and ours second, and returns the figures of both.
+Each replay runs a deliberately naive queue and then ppcfetch's queue on temporary servers, and
+returns the measurements of both.
 """

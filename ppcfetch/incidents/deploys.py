@@ -1,4 +1,10 @@
-"""Jobs lost at every deployment: they belonged to consumer names that were never used again."""
+"""Replay an outage in which every deployment loses jobs, for `ppcfetch incident deploys`.
+
+A naive worker reads Redis under a new consumer name after each restart, so the messages pending
+under its old name are never processed. The replay restarts workers in mid-job, first the naive ones
+and then ppcfetch's, and returns the same measurements for both. Each job reads one domain's ads
+from an emulated archive; `Rig` provides the temporary servers.
+"""
 
 import signal
 import time
@@ -19,10 +25,12 @@ from ppcfetch.pool import Pool
 
 DEPLOYS = 5
 EARLY = [f"ads-{number}.example" for number in range(401, 404)]
-"""Requested before the first worker starts."""
+"""These domains are requested before the first worker starts."""
 LOAD = [f"ads-{number}.example" for number in range(404, 404 + 2 * DEPLOYS + 2)]
+"""These domains are requested two at a time, whenever a worker starts."""
 JOBS = [*EARLY, *LOAD]
 LATENCY = 0.15
+"""The archive's response time, as a fraction of the lease period."""
 SIGNALS = (signal.SIGKILL, signal.SIGTERM)
 HOST = "deploys"
 STORY = (
@@ -33,92 +41,100 @@ STORY = (
 
 
 def replay(rig: Rig) -> Replay:
-    """Deploy the usual worker several times under load, then ours."""
+    """Redeploy the naive worker several times under load, then do the same with ppcfetch's."""
     rig.behave(latency_ms=round(rig.lease * LATENCY * 1000))
-    naive = _naive(rig)
-    ours = _ours(rig)
+    naive = _run_naive(rig)
+    ours = _run_ppcfetch(rig)
     rig.behave()
-    shown = naive["lost"] >= len(EARLY) + DEPLOYS
-    return Replay("deploys", STORY, naive, ours, shown)
+    is_reproduced = naive["lost"] >= len(EARLY) + DEPLOYS
+    return Replay("deploys", STORY, naive, ours, is_reproduced)
 
 
-def _naive(rig: Rig) -> Figures:
+def _run_naive(rig: Rig) -> Figures:
     queue = NaiveQueue(rig.redis, "deploys")
     queue.publish(EARLY)
     queue.join(at="$")
-    load = list(LOAD)
+    remaining = list(LOAD)
     for number in range(DEPLOYS):
         worker = rig.start_naive("deploys", f"{HOST}-{number}")
-        before = len(queue.started())
-        queue.publish([load.pop(), load.pop()])
-        _wait_for_a_job(rig, queue, before)
+        started_count = len(queue.started())
+        queue.publish([remaining.pop(), remaining.pop()])
+        _wait_for_job_start(rig, queue, started_count)
         rig.stop([worker], number=SIGNALS[number % len(SIGNALS)])
-    last = f"{HOST}-{DEPLOYS}"
-    worker = rig.start_naive("deploys", last)
-    queue.publish(load)
-    rig.wait(lambda: queue.is_read() and queue.pending().get(last) == 0, "the last worker is idle")
+    last_consumer = f"{HOST}-{DEPLOYS}"
+    worker = rig.start_naive("deploys", last_consumer)
+    queue.publish(remaining)
+    rig.wait(
+        lambda: queue.is_read() and queue.pending().get(last_consumer) == 0,
+        "the last worker is idle",
+    )
     rig.stop([worker])
-    pending, limit = queue.pending(), _overdue_after(rig)
-    rig.wait(lambda: queue.overdue(limit) == sum(pending.values()), "the alarm is set off")
-    done = len(queue.finished())
+    pending, threshold = queue.pending(), _alarm_threshold(rig)
+    rig.wait(lambda: queue.overdue(threshold) == sum(pending.values()), "the alarm is set off")
+    done_count = len(queue.finished())
     return {
         "deploys": DEPLOYS,
         "jobs": len(JOBS),
-        "jobs_done": done,
+        "jobs_done": done_count,
         "pending_for_ever": sum(pending.values()),
-        "pending_that_set_off_the_alarm": queue.overdue(limit),
+        "pending_that_set_off_the_alarm": queue.overdue(threshold),
         "never_delivered": len(JOBS) - len(queue.started()),
         "consumer_names": len(pending),
         "archive_pages_asked_again": rig.pages_asked_again(JOBS),
-        "lost": len(JOBS) - done,
+        "lost": len(JOBS) - done_count,
         "doubled": queue.pages_again(),
     }
 
 
-def _wait_for_a_job(rig: Rig, queue: NaiveQueue, before: int) -> None:
-    rig.wait(lambda: len(queue.started()) > before, "a usual worker has started a job")
+def _wait_for_job_start(rig: Rig, queue: NaiveQueue, started_count: int) -> None:
+    rig.wait(lambda: len(queue.started()) > started_count, "a usual worker has started a job")
 
 
-def _ours(rig: Rig) -> Figures:
-    inspector, began = rig.services.inspector, time.monotonic()
+def _run_ppcfetch(rig: Rig) -> Figures:
+    inspector, started_at = rig.services.inspector, time.monotonic()
     rig.request(EARLY)
-    load, asked = list(LOAD), list(EARLY)
+    remaining, requested = list(LOAD), list(EARLY)
     for number in range(DEPLOYS):
-        workers, stop = rig.start_workers("interactive"), SIGNALS[number % len(SIGNALS)]
-        if stop == signal.SIGKILL:  # real deployments are more than a lease apart
+        workers, stop_signal = rig.start_workers("interactive"), SIGNALS[number % len(SIGNALS)]
+        if stop_signal == signal.SIGKILL:  # real deployments are more than a lease apart
             rig.wait(lambda: len(inspector.owners()) == 1, "the last killed worker's name is free")
-        new = [load.pop(), load.pop()]
-        asked.extend(new)
-        rig.request(new)
-        rig.wait(lambda: _is_time_to_deploy(rig, asked), "a job is in the middle")
-        rig.stop(workers, number=stop)
+        batch = [remaining.pop(), remaining.pop()]
+        requested.extend(batch)
+        rig.request(batch)
+        rig.wait(lambda: _is_time_to_deploy(rig, requested), "a job is in the middle")
+        rig.stop(workers, number=stop_signal)
     workers = rig.start_workers("interactive")
-    rig.request(load)
+    rig.request(remaining)
     wait_until_all_ended(rig, JOBS)
     rig.stop(workers)
     fetches = fetches_of(rig.services.reading, JOBS)
-    took = timedelta(seconds=time.monotonic() - began)
-    names = [one for one in inspector.consumers() if one.idle is not None and one.idle < took]
+    elapsed = timedelta(seconds=time.monotonic() - started_at)
+    # Ignore the consumers that earlier replays left in the same Redis.
+    consumers = [
+        consumer
+        for consumer in inspector.consumers()
+        if consumer.idle is not None and consumer.idle < elapsed
+    ]
     return {
         "deploys": DEPLOYS,
         "jobs": len(JOBS),
-        "jobs_done": sum(one.state == "done" for one in fetches),
-        "pending_for_ever": sum(one.held for one in names),
+        "jobs_done": sum(fetch.state == "done" for fetch in fetches),
+        "pending_for_ever": sum(consumer.held for consumer in consumers),
         "pending_that_set_off_the_alarm": sum(
-            inspector.overdue(pool, _overdue_after(rig)) for pool in Pool
+            inspector.overdue(pool, _alarm_threshold(rig)) for pool in Pool
         ),
-        "never_delivered": sum(not one.leases for one in fetches),
-        "consumer_names": len(names),
+        "never_delivered": sum(not fetch.leases for fetch in fetches),
+        "consumer_names": len(consumers),
         "archive_pages_asked_again": rig.pages_asked_again(JOBS),
         **losses(rig, JOBS),
     }
 
 
-def _overdue_after(rig: Rig) -> timedelta:
+def _alarm_threshold(rig: Rig) -> timedelta:
     return timedelta(seconds=rig.lease) * STANDSTILL_LEASES
 
 
-def _is_time_to_deploy(rig: Rig, asked: list[str]) -> bool:
-    """Return whether a job is in the middle, or all have ended."""
-    fetches = fetches_of(rig.services.reading, asked)
-    return any(one.pages and one.state == "active" for one in fetches) or not still_open(rig, asked)
+def _is_time_to_deploy(rig: Rig, jobs: list[str]) -> bool:
+    """Return whether a job is partly done, or all jobs have ended."""
+    rows = fetches_of(rig.services.reading, jobs)
+    return any(row.pages and row.state == "active" for row in rows) or not still_open(rig, jobs)

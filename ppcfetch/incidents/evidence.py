@@ -1,4 +1,8 @@
-"""What a replay compares: figures of both sides, and what the database says about ours."""
+"""The result of an outage replay, and the queries that measure how ppcfetch's queue behaved.
+
+`ppcfetch incident` replays each outage with a deliberately naive queue and with ppcfetch's. A job
+in a replay is a *fetch*: it reads one domain's ads, page by page, from an emulated archive.
+"""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -9,8 +13,11 @@ from ppcfetch.incidents.rig import Rig
 from ppcfetch.infrastructure.database.engine import translated
 
 Figures = Mapping[str, int | float]
+"""The measurements of one queue in a replay, by name."""
 
-_FETCHES = text("""
+# One row per fetch, with the fields of `FetchEvidence`. `lap` numbers the passes over the archive's
+# listing; only the first pass is counted.
+_SELECT_FETCHES = text("""
 SELECT fetches.domain, fetches.state,
     extract(epoch FROM fetches.started_at - fetches.asked_at)::float8 AS waited,
     coalesce((SELECT fence FROM jobs WHERE jobs.id = fetches.job_id), 0) AS leases,
@@ -28,8 +35,8 @@ WHERE fetches.domain = ANY(CAST(:domains AS text[]))
 ORDER BY fetches.id
 """)
 
-# A worker has a job from the first page it stores until the last.
-_AT_ONCE = text("""
+# Counts overlapping leases of a job. Each lease spans the time from its first to its last write.
+_COUNT_CONCURRENT_WORKERS = text("""
 WITH spans AS (
     SELECT page_log.job_id, page_log.holder, page_log.fence,
         min(page_log.written_at) AS began, max(page_log.written_at) AS ended
@@ -45,18 +52,18 @@ SELECT coalesce(max(together), 0) FROM (
 ) counted
 """)
 
-_ENDED = text("""
+_SELECT_ENDED_DOMAINS = text("""
 SELECT domain FROM fetches WHERE domain = ANY(CAST(:domains AS text[])) AND state <> 'active'
 """)
 
-_STORED = text("SELECT creative_id FROM ads WHERE domain = :domain")
+_SELECT_AD_IDS = text("SELECT creative_id FROM ads WHERE domain = :domain")
 
 
 @dataclass(frozen=True, slots=True)
 class Replay:
-    """One incident, replayed with the usual code and with ours.
+    """The measurements of one outage, replayed with the naive queue and with ppcfetch's.
 
-    Both have the same figures. `lost` counts jobs that never ended, `doubled` repeated work.
+    `naive` and `ours` have the same keys: `lost` counts unfinished jobs, `doubled` repeated work.
     """
 
     incident: str
@@ -64,40 +71,41 @@ class Replay:
     naive: Figures
     ours: Figures
     shown: bool
-    """Whether the usual code had the incident."""
+    """Whether the outage was reproduced with the naive queue."""
 
     @property
     def holds(self) -> bool:
-        """Whether ours lost and doubled nothing while the usual code had the incident."""
+        """Whether the naive queue had the outage, while ppcfetch lost and repeated nothing."""
         return self.shown and self.ours["lost"] == 0 and self.ours["doubled"] == 0
 
 
 @dataclass(frozen=True, slots=True)
 class FetchEvidence:
-    """What happened to one fetch."""
+    """The measurements of one fetch."""
 
     domain: str
     state: str
     waited: float | None
-    """Seconds; None before the fetch has started."""
+    """Seconds from the request to the start; None if the fetch has not started."""
     leases: int
+    """How many times a worker took the job."""
     pages: int
-    """Archive pages stored in the first lap."""
+    """Archive pages stored in the first pass over the listing."""
     ads: int
-    """Ads stored in the first lap."""
+    """Ads stored in that pass."""
 
 
 def fetches_of(engine: Engine, domains: Sequence[str]) -> list[FetchEvidence]:
     """Return every fetch of the domains, oldest first."""
     with translated(), engine.connect() as connection:
-        rows = connection.execute(_FETCHES, {"domains": list(domains)})
+        rows = connection.execute(_SELECT_FETCHES, {"domains": list(domains)})
         return [FetchEvidence(*row) for row in rows]
 
 
 def workers_at_once(engine: Engine, domain: str) -> int:
-    """Return the most workers that stored pages of one job of a domain at the same time."""
+    """Return the peak number of workers that ran the same job of a domain concurrently."""
     with translated(), engine.connect() as connection:
-        return int(connection.execute(_AT_ONCE, {"domain": domain}).scalar_one())
+        return int(connection.execute(_COUNT_CONCURRENT_WORKERS, {"domain": domain}).scalar_one())
 
 
 def wait_until_all_ended(rig: Rig, domains: Sequence[str]) -> None:
@@ -108,22 +116,24 @@ def wait_until_all_ended(rig: Rig, domains: Sequence[str]) -> None:
 def still_open(rig: Rig, domains: Sequence[str]) -> set[str]:
     """Return the domains whose fetches have not ended."""
     with translated(), rig.services.reading.connect() as connection:
-        return set(domains) - set(connection.scalars(_ENDED, {"domains": list(domains)}))
+        return set(domains) - set(
+            connection.scalars(_SELECT_ENDED_DOMAINS, {"domains": list(domains)})
+        )
 
 
 def losses(rig: Rig, domains: Sequence[str]) -> dict[str, int]:
-    """Return the figures `lost` and `doubled` of our side.
+    """Return the measurements `lost` and `doubled` for ppcfetch's queue.
 
-    A domain is lost if it was not read to the end or differs from the archive. An ad is doubled if
-    it was stored more than once.
+    `lost` counts the domains that were not read to the end or whose stored ads differ from the
+    archive's. `doubled` is the number of ads written beyond the number that the archive has.
     """
     fetches = fetches_of(rig.services.reading, domains)
-    done = {one.domain for one in fetches if one.state == "done"}
-    lost, ads = 0, 0
+    done_domains = {fetch.domain for fetch in fetches if fetch.state == "done"}
+    lost_count, expected_count = 0, 0
     with translated(), rig.services.reading.connect() as connection:
         for domain in domains:
-            truth = rig.truth(domain)
-            stored = set(connection.scalars(_STORED, {"domain": domain}))
-            lost += domain not in done or stored != truth
-            ads += len(truth)
-    return {"lost": lost, "doubled": sum(one.ads for one in fetches) - ads}
+            expected_ids = rig.truth(domain)
+            stored_ids = set(connection.scalars(_SELECT_AD_IDS, {"domain": domain}))
+            lost_count += domain not in done_domains or stored_ids != expected_ids
+            expected_count += len(expected_ids)
+    return {"lost": lost_count, "doubled": sum(fetch.ads for fetch in fetches) - expected_count}

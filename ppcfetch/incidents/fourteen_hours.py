@@ -1,4 +1,8 @@
-"""A fourteen-hour outage: every worker took over the same message from a healthy one."""
+"""Replay a fourteen-hour outage in which all workers ended up running the same long job.
+
+Naive workers never renew their Redis messages, so each takes the job over from a healthy worker.
+`ppcfetch incident fourteen-hours` compares them with ppcfetch's workers.
+"""
 
 from ppcfetch.incidents.evidence import (
     Figures,
@@ -14,12 +18,12 @@ from ppcfetch.incidents.rig import Rig
 WORKERS = 4
 LONG_PAGES = 70
 LONG = f"ads-{LONG_PAGES * 100 - 1}.example"
-"""A full last page would be asked for twice, which has nothing to do with this outage."""
+"""The long job's domain. Its last page is one ad short: a full one would be requested twice."""
 SHORT = [f"ads-{number}.example" for number in range(1, 11)]
 LATENCY = 0.1
-"""Part of a lease that each page takes: the long job takes about seven leases."""
+"""Each page takes this fraction of a lease period, so the long job takes about seven periods."""
 BUDGET = 2.0
-"""Leases after which a long job must leave the interactive pool."""
+"""A long job must leave the interactive pool after this many lease periods."""
 STORY = (
     "One job takes much longer than a lease. The usual workers take over every message that was"
     " delivered more than a lease ago, so in the end all of them run this job and none is left for"
@@ -29,17 +33,17 @@ STORY = (
 
 
 def replay(rig: Rig) -> Replay:
-    """Run one long and ten short jobs with the usual workers, then with ours."""
+    """Run one long and ten short jobs with the naive workers, then with ppcfetch's."""
     rig.behave(latency_ms=round(rig.lease * LATENCY * 1000), domain=LONG)
-    naive = _naive(rig)
-    ours = _ours(rig)
+    naive = _run_naive(rig)
+    ours = _run_ppcfetch(rig)
     rig.behave()
-    have_waited = naive["others_that_waited_a_lease"] == naive["other_jobs"]
-    shown = naive["workers_on_it_at_once"] == WORKERS and have_waited
-    return Replay("fourteen-hours", STORY, naive, ours, shown)
+    all_delayed = naive["others_that_waited_a_lease"] == naive["other_jobs"]
+    is_reproduced = naive["workers_on_it_at_once"] == WORKERS and all_delayed
+    return Replay("fourteen-hours", STORY, naive, ours, is_reproduced)
 
 
-def _naive(rig: Rig) -> Figures:
+def _run_naive(rig: Rig) -> Figures:
     queue = NaiveQueue(rig.redis, "night")
     queue.join(at="0")
     workers = [
@@ -55,22 +59,22 @@ def _naive(rig: Rig) -> Figures:
     )
     deliveries = queue.most_deliveries()
     queue.publish(SHORT)
-    jobs = 1 + len(SHORT)
-    rig.wait(lambda: len(queue.finished()) == jobs, "the usual workers have finished all jobs")
+    job_count = 1 + len(SHORT)
+    rig.wait(lambda: len(queue.finished()) == job_count, "the usual workers have finished all jobs")
     rig.stop(workers)
-    waited = [seconds for name, seconds in queue.waits().items() if name != LONG]
+    waits = [seconds for name, seconds in queue.waits().items() if name != LONG]
     return {
         "workers": WORKERS,
         "deliveries_of_the_long_job": deliveries,
         "workers_on_it_at_once": queue.at_once(LONG),
-        **_waits(rig, waited),
+        **_wait_figures(rig, waits),
         "archive_pages_asked_again": rig.pages_asked_again([LONG]),
-        "lost": jobs - len(queue.finished()),
+        "lost": job_count - len(queue.finished()),
         "doubled": queue.pages_again(),
     }
 
 
-def _ours(rig: Rig) -> Figures:
+def _run_ppcfetch(rig: Rig) -> Figures:
     engine, jobs = rig.services.reading, [LONG, *SHORT]
     pools = ["interactive"] * (WORKERS - 1) + ["bulk"]
     workers = rig.start_workers(*pools, interactive_seconds=rig.lease * BUDGET)
@@ -79,21 +83,21 @@ def _ours(rig: Rig) -> Figures:
     rig.request(SHORT)
     wait_until_all_ended(rig, jobs)
     rig.stop(workers)
-    waited = [one.waited for one in fetches_of(engine, SHORT) if one.waited is not None]
+    waits = [fetch.waited for fetch in fetches_of(engine, SHORT) if fetch.waited is not None]
     return {
         "workers": len(workers),
         "deliveries_of_the_long_job": fetches_of(engine, [LONG])[0].leases,
         "workers_on_it_at_once": workers_at_once(engine, LONG),
-        **_waits(rig, waited),
+        **_wait_figures(rig, waits),
         "archive_pages_asked_again": rig.pages_asked_again([LONG]),
         **losses(rig, jobs),
     }
 
 
-def _waits(rig: Rig, seconds: list[float]) -> Figures:
+def _wait_figures(rig: Rig, seconds: list[float]) -> Figures:
     """Return how long the short jobs waited."""
     return {
         "other_jobs": len(seconds),
-        "others_that_waited_a_lease": sum(one > rig.lease for one in seconds),
+        "others_that_waited_a_lease": sum(wait > rig.lease for wait in seconds),
         "longest_wait_seconds": round(max(seconds), 2),
     }

@@ -1,4 +1,8 @@
-"""A repair job that caused its own work: it published long waiting messages again."""
+"""Replay an outage in which a repair task floods the queue, for `ppcfetch incident healer`.
+
+The naive task republishes every job that has waited long. ppcfetch's periodic repair, the sweep,
+publishes only the jobs that have no message.
+"""
 
 import time
 from collections import Counter
@@ -13,11 +17,11 @@ from ppcfetch.queue.postgres.sweep import PostgresDue
 from ppcfetch.queue.sweep import sweep
 
 JOBS = [f"ads-{number}.example" for number in range(11, 114)]
-"""None of the other replays' domains: `incident all` counts in one database."""
+"""These domains differ from the other replays', because `incident all` uses one database."""
 ROUNDS = 200
 SWEEPERS = [Holder(f"bulk.{number}", f"healer {number}") for number in (1, 2, 3)]
 PAUSE = 0.02
-"""Leases between two rounds, much shorter than jobs wait here."""
+"""The time between repair rounds, as a fraction of a lease period; jobs wait far longer."""
 STORY = (
     f"{len(JOBS)} jobs wait while no worker is running. {ROUNDS} times, the usual repair publishes"
     " every job again that has waited too long. Ours first looks at which messages exist."
@@ -26,13 +30,13 @@ STORY = (
 
 def replay(rig: Rig) -> Replay:
     """Repair a queue of 103 jobs without workers in both ways, then let our worker run them."""
-    naive = _naive(rig)
-    ours = _ours(rig)
-    shown = naive["messages"] > len(JOBS) * ROUNDS
-    return Replay("healer", STORY, naive, ours, shown)
+    naive = _run_naive(rig)
+    ours = _run_ppcfetch(rig)
+    is_reproduced = naive["messages"] > len(JOBS) * ROUNDS
+    return Replay("healer", STORY, naive, ours, is_reproduced)
 
 
-def _naive(rig: Rig) -> Figures:
+def _run_naive(rig: Rig) -> Figures:
     queue = NaiveQueue(rig.redis, "healer")
     queue.join(at="0")
     queue.publish(JOBS)
@@ -52,21 +56,21 @@ def _naive(rig: Rig) -> Figures:
     }
 
 
-def _ours(rig: Rig) -> Figures:
+def _run_ppcfetch(rig: Rig) -> Figures:
     services, settings = rig.services, rig.settings
-    due = PostgresDue(services.writing, settings.limits, window=settings.window)
+    store = PostgresDue(services.writing, settings.limits, window=settings.window)
     rig.request(JOBS, FetchReason.IMPORT)
     for number in range(ROUNDS):
         time.sleep(rig.lease * PAUSE)
         sweep(
             SWEEPERS[number % len(SWEEPERS)],
-            due=due,
+            due=store,
             publisher=services.publisher,
             maintenance=services.maintenance,
-            turn=timedelta(0),  # turns end at once, so that every sweeper really sweeps
+            turn=timedelta(0),  # The lock expires immediately, so every sweeper gets to sweep.
         )
-    _due_jobs, live = services.read_books()
-    messages = Counter(one.job_id for one in live)
+    _due_jobs, live_messages = services.read_books()
+    messages = Counter(message.job_id for message in live_messages)
     rig.print_line("Starting a worker for our queue …")
     workers = rig.start_workers("bulk")
     wait_until_all_ended(rig, JOBS)

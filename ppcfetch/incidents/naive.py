@@ -1,8 +1,8 @@
-"""A queue and its worker as they are often written, with the mistakes that caused the incidents.
+"""A deliberately naive Redis queue and worker, which `ppcfetch incident` compares with ours.
 
-Do not copy this code: leases are never renewed, consumer names are never used again, and messages
-are published again without a look at the stream. `ppcfetch incident` starts this module as the
-worker's program.
+Do not copy this code. It has the common mistakes that caused the replayed outages: pending messages
+are never renewed, consumer names are never reused, and publishing does not check for duplicates.
+The replays run this module as the worker program. Each task reads all pages of one domain's ads.
 """
 
 import argparse
@@ -34,15 +34,15 @@ Task = tuple[bytes, str]
 
 
 class NaiveQueue:
-    """One stream with its group, and a list of what workers did."""
+    """A Redis stream with one consumer group, and an event log of what its workers did."""
 
     def __init__(self, client: Redis, name: str) -> None:
         self._redis: Any = client
         self._stream = f"{{naive-{name}}}:stream"
-        self._events = f"{{naive-{name}}}:events"
+        self._events_key = f"{{naive-{name}}}:events"
 
     def join(self, *, at: str) -> None:
-        """Create the group; `at="$"` skips everything published before."""
+        """Create the consumer group at the stream ID `at`; "$" skips all existing messages."""
         self._redis.xgroup_create(self._stream, GROUP, at, mkstream=True)
 
     def publish(self, domains: Sequence[str]) -> None:
@@ -56,22 +56,22 @@ class NaiveQueue:
         """Return a message delivered more than `claim_after` seconds ago, else a new one."""
         entries = []
         if claim_after is not None:
-            idle = round(claim_after * 1000)
-            entries = self._redis.xautoclaim(self._stream, GROUP, consumer, idle, count=1)[1]
+            idle_ms = round(claim_after * 1000)
+            entries = self._redis.xautoclaim(self._stream, GROUP, consumer, idle_ms, count=1)[1]
         if not entries:
-            new = self._redis.xreadgroup(GROUP, consumer, {self._stream: ">"}, 1, BLOCK_MS)
-            entries = new[0][1] if new else []
+            response = self._redis.xreadgroup(GROUP, consumer, {self._stream: ">"}, 1, BLOCK_MS)
+            entries = response[0][1] if response else []
         return (entries[0][0], entries[0][1][b"domain"].decode()) if entries else None
 
     def note(self, event: str, consumer: str, domain: str) -> None:
-        """Record what a worker did: started, finished or stored a page."""
-        self._redis.rpush(self._events, json.dumps([event, consumer, domain, time.time()]))
+        """Append an event to the log: "started", "page <number>" or "finished"."""
+        self._redis.rpush(self._events_key, json.dumps([event, consumer, domain, time.time()]))
 
     def acknowledge(self, message_id: bytes) -> None:
         """Remove a message from the pending ones."""
         self._redis.xack(self._stream, GROUP, message_id)
 
-    # What the figures need
+    # Measurements for the replays
 
     def messages(self) -> Counter[str]:
         """Return the number of messages of each domain."""
@@ -84,7 +84,9 @@ class NaiveQueue:
 
     def started(self) -> dict[str, float]:
         """Return when each started task first started, by domain."""
-        starts = [(domain, at) for event, _, domain, at in self._history() if event == "started"]
+        starts = [
+            (domain, at) for event, _, domain, at in self._read_events() if event == "started"
+        ]
         return dict(reversed(starts))
 
     def waits(self) -> dict[str, float]:
@@ -98,40 +100,41 @@ class NaiveQueue:
 
     def finished(self) -> set[str]:
         """Return the domains whose task was finished."""
-        return {domain for event, _, domain, _ in self._history() if event == "finished"}
+        return {domain for event, _, domain, _ in self._read_events() if event == "finished"}
 
     def at_once(self, domain: str) -> int:
-        """Return the most workers that ran a domain's task at the same time."""
-        running, most = set(), 0
-        for event, consumer, subject, _ in self._history():
+        """Return the peak number of workers that ran a domain's task concurrently."""
+        running, peak = set(), 0
+        for event, consumer, subject, _ in self._read_events():
             if subject == domain and event == "started":
                 running.add(consumer)
-                most = max(most, len(running))
+                peak = max(peak, len(running))
             elif subject == domain and event == "finished":
                 running.discard(consumer)
-        return most
+        return peak
 
     def pages_again(self) -> int:
-        """Return how many pages were stored more than once."""
-        pages = [(domain, event) for event, _, domain, _ in self._history() if "page" in event]
+        """Return how many times a worker read a page that had already been read."""
+        pages = [(domain, event) for event, _, domain, _ in self._read_events() if "page" in event]
         return len(pages) - len(set(pages))
 
     def pending(self) -> dict[str, int]:
         """Return how many deliveries each consumer name holds, also after its worker ended."""
         consumers = self._redis.xinfo_consumers(self._stream, GROUP)
-        return {one["name"].decode(): one["pending"] for one in consumers}
+        return {consumer["name"].decode(): consumer["pending"] for consumer in consumers}
 
     def overdue(self, idle: timedelta) -> int:
-        """Count what has been pending for this long, with the check behind our own alarm."""
+        """Count the messages pending for at least `idle`, in the way that ppcfetch's alarm does."""
         return overdue(self._redis, self._stream, GROUP, idle)
 
     def is_read(self) -> bool:
         """Return whether the group has received the last message."""
-        last = self._redis.xinfo_stream(self._stream)["last-generated-id"]
-        return bool(self._redis.xinfo_groups(self._stream)[0]["last-delivered-id"] == last)
+        last_id = self._redis.xinfo_stream(self._stream)["last-generated-id"]
+        return bool(self._redis.xinfo_groups(self._stream)[0]["last-delivered-id"] == last_id)
 
-    def _history(self) -> list[tuple[str, str, str, float]]:
-        return [tuple(json.loads(event)) for event in self._redis.lrange(self._events, 0, -1)]
+    def _read_events(self) -> list[tuple[str, str, str, float]]:
+        """Return the log as (event, consumer, domain, Unix time) tuples, oldest first."""
+        return [tuple(json.loads(event)) for event in self._redis.lrange(self._events_key, 0, -1)]
 
 
 def main() -> None:
@@ -140,20 +143,20 @@ def main() -> None:
     parser.add_argument("queue")
     parser.add_argument("consumer")
     parser.add_argument("--claim-seconds", type=float)
-    chosen = parser.parse_args()
+    arguments = parser.parse_args()
     settings = load_settings()
     addresses = find_addresses(settings)
     with ExitStack() as stack:
         redis = open_redis(stack, addresses.redis, patience=PATIENCE)
-        queue = NaiveQueue(redis.reading, chosen.queue)
+        queue = NaiveQueue(redis.reading, arguments.queue)
         archive = open_client(stack, settings, addresses.archive)
         while True:
-            task = queue.next(chosen.consumer, chosen.claim_seconds)
+            task = queue.next(arguments.consumer, arguments.claim_seconds)
             if task is not None:
-                _work(queue, archive, chosen.consumer, task)
+                _run_task(queue, archive, arguments.consumer, task)
 
 
-def _work(queue: NaiveQueue, archive: ArchiveClient, consumer: str, task: Task) -> None:
+def _run_task(queue: NaiveQueue, archive: ArchiveClient, consumer: str, task: Task) -> None:
     message_id, domain = task
     queue.note("started", consumer, domain)
     query, cursor = Query(DomainName.parse(domain)), None

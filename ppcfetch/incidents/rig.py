@@ -1,4 +1,8 @@
-"""Servers, emulator and workers that a replay starts for itself and removes at the end."""
+"""The temporary environment in which `ppcfetch incident` replays queue outages.
+
+`open_rig` starts PostgreSQL, Valkey (a Redis fork) and an emulator of Google's ad archive. A replay
+then uses the `Rig` to request jobs, and to start and stop ppcfetch's workers and naive ones.
+"""
 
 import json
 import os
@@ -36,62 +40,63 @@ from ppcfetch.wiring.local_stack import LOOPBACK, free_port
 
 POLL_SECONDS = 0.02
 WAIT_SECONDS = 600.0
-"""Only to end a replay that would never end: a busy machine may be very slow."""
+"""This timeout only ends hung replays. It is generous, because a busy machine can be very slow."""
 ANSWER_SECONDS = 120.0
 PATIENCE = timedelta(seconds=5)
 STOP_SECONDS = 10.0
 STALL_LEASES = 60
 ENDLESS = "1000"
-"""Starts and attempts: a slow machine may lose leases, which must not give up a job."""
+"""A limit on starts and attempts so high that leases lost on a slow machine never fail a job."""
 
 Process = subprocess.Popen[bytes]
 
 
 @dataclass
 class Rig:
-    """Everything that a replay uses."""
+    """Controls the servers and worker processes of a replay."""
 
     folder: Path
     settings: Settings
-    """Of our workers, which are set in `environment`."""
+    """The workers' settings; `environment` has the same values as environment variables."""
     environment: dict[str, str]
     services: CommandServices
     redis: Redis
     archive: str
+    """The base URL of the archive emulator."""
     print_line: Callable[[str], None]
     _running: list[Process] = field(default_factory=list)
-    _numbers: Iterator[int] = field(default_factory=count)
+    _log_numbers: Iterator[int] = field(default_factory=count)
 
     @property
     def lease(self) -> float:
-        """The length of a lease in seconds."""
+        """The lease period in seconds: how long a worker keeps a job without a heartbeat."""
         return self.settings.lease_seconds
 
     def start_workers(self, *pools: str, **settings: object) -> list[Process]:
-        """Start one of our workers for each pool, with one thread, and wait until they work."""
-        named = {f"{PREFIX}{name.upper()}": str(value) for name, value in settings.items()}
-        started = []
+        """Start a single-threaded ppcfetch worker for each pool, and wait until all are ready."""
+        overrides = {f"{PREFIX}{name.upper()}": str(value) for name, value in settings.items()}
+        workers = []
         for pool in pools:
-            log = self._new_log()
+            log = self._next_log_path()
             command = ["ppcfetch", "worker", "--pool", pool, "--threads", "1"]
-            started.append(start_program(command, log, {**self.environment, **named}))
-            self._running.append(started[-1])
+            workers.append(start_program(command, log, {**self.environment, **overrides}))
+            self._running.append(workers[-1])
             self.wait(partial(_has_logged, log, b"worker.started"), f"{log.stem} works")
-        return started
+        return workers
 
     def start_naive(self, queue: str, name: str, *, claim_seconds: float | None = None) -> Process:
-        """Start the usual worker, with a new consumer name each time."""
+        """Start a worker of `ppcfetch.incidents.naive` under the consumer name `name`."""
         command = ["ppcfetch.incidents.naive", queue, name]
         if claim_seconds is not None:
             command += ["--claim-seconds", str(claim_seconds)]
-        self._running.append(start_program(command, self._new_log(), self.environment))
+        self._running.append(start_program(command, self._next_log_path(), self.environment))
         return self._running[-1]
 
-    def _new_log(self) -> Path:
-        return self.folder / f"worker-{next(self._numbers)}.log"
+    def _next_log_path(self) -> Path:
+        return self.folder / f"worker-{next(self._log_numbers)}.log"
 
     def stop(self, processes: Sequence[Process], *, number: int = signal.SIGTERM) -> None:
-        """Send processes a signal, wait for their end, and kill those that continue."""
+        """Send the signal `number` to the processes, and kill any that do not exit in time."""
         for process in processes:
             process.send_signal(number)
         for process in processes:
@@ -116,31 +121,38 @@ class Rig:
             )
 
     def behave(self, **behaviour: object) -> None:
-        """Change how the archive behaves; without arguments it behaves normally."""
-        self._control("PUT", "behaviour", json.dumps(behaviour).encode())
+        """Configure the emulator, as with `latency_ms=100`; no arguments restore its defaults."""
+        self._call_emulator("PUT", "behaviour", json.dumps(behaviour).encode())
 
     def pages_asked_again(self, domains: Collection[str]) -> int:
-        """Count repeated requests since the last count; a first page is read twice on purpose."""
-        searches = json.loads(self._control("GET", "requests"))["searches"]
-        self._control("DELETE", "requests")
-        pages = [(one["domain"], one["cursor"]) for one in searches if one["domain"] in domains]
-        later = [(domain, cursor) for domain, cursor in pages if cursor]
-        return len(later) - len(set(later))
+        """Count repeated page requests for the domains, and clear the emulator's request log.
+
+        First pages are not counted, because ppcfetch reads them twice on purpose.
+        """
+        searches = json.loads(self._call_emulator("GET", "requests"))["searches"]
+        self._call_emulator("DELETE", "requests")
+        pages = [
+            (search["domain"], search["cursor"])
+            for search in searches
+            if search["domain"] in domains
+        ]
+        later_pages = [(domain, cursor) for domain, cursor in pages if cursor]
+        return len(later_pages) - len(set(later_pages))
 
     def truth(self, domain: str) -> set[str]:
         """Return the IDs of all ads that the archive has for a domain."""
-        lines = self._control("GET", f"truth/{domain}").splitlines()
+        lines = self._call_emulator("GET", f"truth/{domain}").splitlines()
         return {json.loads(line)["creative"] for line in lines}
 
     def wait(self, predicate: Callable[[], object], what: str) -> None:
-        """Wait until the predicate is true, while all of our processes run."""
+        """Wait until `predicate` is true; fail on a timeout or if a worker exits."""
         seconds = WAIT_SECONDS * max(1.0, self.lease)
         wait(predicate, what, seconds=seconds, children=self._running)
 
-    def _control(self, method: str, path: str, body: bytes | None = None) -> bytes:
+    def _call_emulator(self, method: str, path: str, body: bytes | None = None) -> bytes:
         request = WebRequest(f"{self.archive}/_emulator/{path}", data=body, method=method)  # noqa: S310 - our own emulator
-        with urlopen(request, timeout=ANSWER_SECONDS) as answer:  # noqa: S310 - as above
-            content: bytes = answer.read()
+        with urlopen(request, timeout=ANSWER_SECONDS) as response:  # noqa: S310 - as above
+            content: bytes = response.read()
             return content
 
 
@@ -189,19 +201,22 @@ def _start_archive(stack: ExitStack, folder: Path) -> str:
     child = start_program(["ppcfetch", "archive", "serve", "--port", str(port)], log, {})
     stack.callback(child.wait)
     stack.callback(child.kill)
-    ready = partial(_has_logged, log, b"emulator.ready")
-    wait(ready, "the archive emulator works", seconds=WAIT_SECONDS, children=[child])
+    is_ready = partial(_has_logged, log, b"emulator.ready")
+    wait(is_ready, "the archive emulator works", seconds=WAIT_SECONDS, children=[child])
     return f"http://{LOOPBACK}:{port}"
 
 
 def start_program(command: Sequence[str], log: Path, settings: dict[str, str]) -> Process:
-    """Run one of our modules with these settings only; it ends when we do."""
-    kept = {name: value for name, value in os.environ.items() if not name.startswith(PREFIX)}
-    with log.open("wb") as out:
+    """Start `python -m <command>` as a child that dies with this process.
+
+    `settings` replaces all inherited `PPCFETCH_` environment variables.
+    """
+    inherited = {name: value for name, value in os.environ.items() if not name.startswith(PREFIX)}
+    with log.open("wb") as log_file:
         return start_child(
             [sys.executable, "-m", *command],
-            log=out,
-            environment={**kept, **settings},
+            log=log_file,
+            environment={**inherited, **settings},
             death_signal=signal.SIGKILL,
             folder=log.parent,
         )
@@ -218,9 +233,9 @@ def wait(
     seconds: float,
     children: Sequence[Process] = (),
 ) -> None:
-    """Wait until the predicate is true.
+    """Poll until `predicate` is true; `what` describes the condition for error messages.
 
-    Raises: PpcFetchError if one of the children ends before or the time is over.
+    Raises: PpcFetchError if one of `children` exits first, or after `seconds`.
     """
     deadline = time.monotonic() + seconds
     while not predicate():
