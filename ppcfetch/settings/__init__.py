@@ -1,6 +1,6 @@
-"""What an operator can set. Start at `definitions`, whose names this package offers.
+"""The operator's settings. This package re-exports the names of `definitions`; start there.
 
-Those names are loaded on first use, because `worker --check` runs all day and needs only `parsing`.
+The names are loaded lazily, because `worker --check` runs frequently and needs only `parsing`.
 """
 
 from importlib import import_module
@@ -13,5 +13,5 @@ else:
     def __getattr__(name: str) -> object:
         definitions = import_module("ppcfetch.settings.definitions")
         if name == "__all__":  # for `import *`
-            return [one for one in vars(definitions) if not one.startswith("_")]
+            return [attribute for attribute in vars(definitions) if not attribute.startswith("_")]
         return getattr(definitions, name)

@@ -1,10 +1,12 @@
-"""Settings: the only reader of the environment.
+"""Define, load and validate ppcfetch's settings; docs/settings.md explains each of them.
 
-Each is an environment variable `PPCFETCH_<NAME>` or a line of `.env`. Units are in the names, and
-fractions are allowed. All mistakes are reported at once.
+A setting comes from an environment variable `PPCFETCH_<NAME>`, or from a line of `.env` or of an
+installed server's settings file. Units are part of the names, and fractions are allowed. All errors
+are reported together.
 
-A new one is a field of `Settings` with limits, and in `SECRET` if it is one. Pass it down from
-`wiring` or `web.config`, and add it to docs/settings.md.
+To add a setting, give `Settings` a field with limits, and list it in `SECRET` if it is secret.
+Other modules must not read its variable: pass the value down from `wiring` or `web.config`.
+Document it in docs/settings.md.
 """
 
 import os
@@ -46,13 +48,13 @@ from ppcfetch.settings.parsing import (
 
 PREFIX = "PPCFETCH_"
 ELSEWHERE = frozenset({"PPCFETCH_CRASH_AT", "PPCFETCH_USER_EMAIL", "PPCFETCH_USER_PASSWORD"})
-"""Read by the worker of the crash tests, and by `ppcfetch setup` and `ppcfetch user add`."""
-_SERVER_FILE = "PPCFETCH_SETTINGS_FILE"
+"""These variables are not settings; crash tests, `ppcfetch setup` and `user add` read them."""
+_SERVER_FILE_VARIABLE = "PPCFETCH_SETTINGS_FILE"
 """Names a server's file of settings, which is read in place of `.env`."""
-_OVERRIDES = ("site", "workers")
+_OVERRIDE_FILES = ("site", "workers")
 """The files beside a server's file that override it for some services."""
 OF_KUBERNETES = re.compile(r"PPCFETCH_(\w+_)?(SERVICE_(HOST|PORT)|PORT_\d+_(TCP|UDP))\w*")
-"""What Kubernetes sets for a Service with our name."""
+"""Matches the variables that Kubernetes sets for a Service named ppcfetch."""
 SECRET = frozenset(
     {
         "database_url",
@@ -68,23 +70,24 @@ SECRET = frozenset(
         "source_url",
     }
 )
-"""Never repeated in a message."""
+"""The values of these settings never appear in an error message."""
 SHARED = (
     "ask_above_pages", "countries", "full_walk_days", "lease_seconds", "overlap_hours", "previews",
     "pages_per_day", "schedule_hours", "stale_hours", "window",
 )  # fmt: skip
 """Site and workers must agree on these."""
 CAUTIOUS_RATE = 0.2
-"""Searches a second. No rate is known to be safe; other clients report blocks at higher ones."""
-_COMPOSE_EMULATOR = "http://archive:8100"
+"""The default searches per second at Google. No rate is known to be safe; other clients report
+blocks at higher rates."""
+_COMPOSE_EMULATOR_URL = "http://archive:8100"
 """The emulator's service in docker-compose.yml."""
 _PROVIDER_RATE = 5.0
-"""The most searches a second. As a rule, the hourly limit of the account allows fewer."""
+"""The default searches per second at a provider. Its hourly limit usually allows fewer."""
 _PROVIDER_DEFAULTS = {"registration": "closed", "ask_above_pages": 20}
-"""Neither a stranger nor one large domain should spend the operator's money unasked."""
+"""With a paid source, neither visitors nor one large domain should spend money without consent."""
 MIN_SECRET_LENGTH = 32
 MAX_COUNTRIES = 20
-"""Each costs several requests after every fetch."""
+"""Each country costs several requests after every check of a domain."""
 MAX_NAME_LENGTH = 80
 MAX_VALUE_LENGTH = 60
 READERS = ("everyone", "signed-in")
@@ -93,7 +96,7 @@ BOUNDS = {"exclusiveMinimum": "above {:g}", "minimum": "at least {:g}", "maximum
 
 
 def _url(*schemes: str, example: str) -> AfterValidator:
-    """Return a check that an address begins with one of these schemes."""
+    """Return a validator that requires a URL to begin with one of these schemes."""
 
     def check(value: SecretStr | str) -> SecretStr | str:
         url = value if isinstance(value, str) else value.get_secret_value()
@@ -104,7 +107,7 @@ def _url(*schemes: str, example: str) -> AfterValidator:
     return AfterValidator(check)
 
 
-def _site_url(url: str) -> str:
+def _clean_site_url(url: str) -> str:
     url = url.rstrip("/")
     if not re.fullmatch(r"https?://[^/?#\s]+(/[\w~-][\w.~-]*)*", url, re.ASCII):
         raise ValueError(
@@ -114,28 +117,28 @@ def _site_url(url: str) -> str:
     return url
 
 
-def _secret_key(value: SecretStr) -> SecretStr:
+def _check_secret(value: SecretStr) -> SecretStr:
     if len(value.get_secret_value()) < MIN_SECRET_LENGTH:
         raise ValueError(f"must have at least {MIN_SECRET_LENGTH} random characters")
     return value
 
 
-def _proxies(value: SecretStr) -> SecretStr:
+def _check_proxies(value: SecretStr) -> SecretStr:
     parse_proxies(value.get_secret_value())
     return value
 
 
-def _sender(value: str) -> str:
+def _check_sender(value: str) -> str:
     parse_address(value)
     return value
 
 
-def _recipients(value: str) -> str:
+def _check_recipients(value: str) -> str:
     parse_address(mail_addresses(value)[0])
     return value
 
 
-def _networks(value: str) -> str:
+def _check_networks(value: str) -> str:
     for name in value.replace(",", " ").split():
         try:
             ip_network(name)
@@ -146,55 +149,55 @@ def _networks(value: str) -> str:
     return value
 
 
-def _countries(value: str) -> str:
+def _clean_countries(value: str) -> str:
     codes = parse_countries(value)
     if len(codes) > MAX_COUNTRIES:
         raise ValueError(f"are {len(codes)}, at most {MAX_COUNTRIES} are allowed")
     return ",".join(codes)
 
 
-def _platforms(value: str) -> str:
+def _clean_platforms(value: str) -> str:
     return ",".join(dict.fromkeys(map(parse_platform, value.replace(",", " ").split())))
 
 
-def _registration(value: str) -> str:
+def _clean_registration(value: str) -> str:
     rule = value.strip().lower()
     Registration.parse(rule)
     return rule
 
 
-def _worker_name(value: str) -> str:
+def _check_worker_name(value: str) -> str:
     if len(value) > MAX_NAME_LENGTH or not value.isprintable():
         raise ValueError(f"must be at most {MAX_NAME_LENGTH} printable characters")
     return value
 
 
-def _source(value: str) -> str:
+def _clean_source(value: str) -> str:
     name = value.strip().lower()
     if name not in SOURCES:
-        # Without the value: it may be the key, in the wrong variable.
+        # Do not echo the value: it may be the API key, set in the wrong variable.
         raise ValueError(f"must be one of {', '.join(SOURCES)}")
     return name
 
 
-def _source_key(value: SecretStr) -> SecretStr:
+def _clean_source_key(value: SecretStr) -> SecretStr:
     key = value.get_secret_value().strip()
     if not re.fullmatch(r"[!-~]{1,500}", key):
         raise ValueError("must be the key as the provider shows it, without spaces or line breaks")
     return SecretStr(key)
 
 
-def _source_url(url: str) -> str:
+def _clean_source_url(url: str) -> str:
     if not re.fullmatch(r"https?://([\w.-]+|\[[0-9a-fA-F:]+\])(:[0-9]{1,5})?(/[^?#\s]*)?", url):
         raise ValueError("must be an address without password or query, such as https://host:8100")
     return url.rstrip("/")
 
 
-def _readers(value: str) -> str:
-    who = "-".join(re.findall("[a-z]+", value.lower()))
-    if who not in READERS:
+def _clean_readers(value: str) -> str:
+    readers = "-".join(re.findall("[a-z]+", value.lower()))
+    if readers not in READERS:
         raise ValueError(f"must be {' or '.join(READERS)}")
-    return who
+    return readers
 
 
 Seconds = Annotated[float, Field(gt=0, le=86_400)]
@@ -222,7 +225,7 @@ RedisUrl = Annotated[
 SiteUrl = Annotated[
     str,
     _url("https://", "http://", example="https://ppc.example"),
-    AfterValidator(_site_url),
+    AfterValidator(_clean_site_url),
 ]
 
 
@@ -241,12 +244,12 @@ class Settings(BaseSettings):
     data_dir: Annotated[Path, AfterValidator(data_folder)] = Path("var")
     host: str = "127.0.0.1"
     port: int = Field(default=8000, ge=0, le=65_535)
-    # Without an address, the embedded part of a running `ppcfetch up` is used.
+    # Without a URL, the embedded server of a running `ppcfetch up` is used.
     database_url: DatabaseUrl | None = None
     redis_url: RedisUrl | None = None
-    source: Annotated[str, AfterValidator(_source)] | None = None
-    source_key: Annotated[SecretStr, AfterValidator(_source_key)] | None = None
-    source_url: Annotated[str, AfterValidator(_source_url)] | None = None
+    source: Annotated[str, AfterValidator(_clean_source)] | None = None
+    source_key: Annotated[SecretStr, AfterValidator(_clean_source_key)] | None = None
+    source_url: Annotated[str, AfterValidator(_clean_source_url)] | None = None
     archive_url: (
         Annotated[str, _url("https://", "http://", example="https://archive.example")] | None
     ) = None
@@ -256,31 +259,31 @@ class Settings(BaseSettings):
     archive_requests_per_second: float | None = Field(default=None, gt=0, le=10_000, examples=[1])
     requests_per_day: int | None = Field(default=None, ge=10, le=10**9, examples=[5000])
     block_rest_minutes: float | None = Field(default=None, gt=0, le=720, examples=[15])
-    proxies: Annotated[SecretStr, AfterValidator(_proxies)] | None = None
-    secret_key: Annotated[SecretStr, AfterValidator(_secret_key)] | None = None
-    previous_secret_key: Annotated[SecretStr, AfterValidator(_secret_key)] | None = None
+    proxies: Annotated[SecretStr, AfterValidator(_check_proxies)] | None = None
+    secret_key: Annotated[SecretStr, AfterValidator(_check_secret)] | None = None
+    previous_secret_key: Annotated[SecretStr, AfterValidator(_check_secret)] | None = None
     contact: (
         Annotated[str, _url("mailto:", "https://", example="mailto:ads@shop.example")] | None
     ) = None
     https: bool = False
     proxy_hops: int = Field(default=0, ge=0, le=5)
     trusted_hosts: Annotated[str, AfterValidator(host_names)] = ""
-    registration: Annotated[str, AfterValidator(_registration)] = "open"
-    readers: Annotated[str, AfterValidator(_readers)] = "everyone"
+    registration: Annotated[str, AfterValidator(_clean_registration)] = "open"
+    readers: Annotated[str, AfterValidator(_clean_readers)] = "everyone"
     public: bool | None = Field(default=None, examples=[True])
     previews: int = Field(default=2_000, ge=0, le=20_000)
     previews_per_second: float | None = Field(default=None, gt=0, le=10_000, examples=[1])
     pictures_mb: int = Field(default=1024, ge=1)
     transcribe: bool | None = Field(default=None, examples=[True])
-    countries: Annotated[str, AfterValidator(_countries)] = ""
-    platforms: Annotated[str, AfterValidator(_platforms)] = ""
+    countries: Annotated[str, AfterValidator(_clean_countries)] = ""
+    platforms: Annotated[str, AfterValidator(_clean_platforms)] = ""
     stale_hours: float = Field(default=24, gt=0, le=87_600)
     schedule_hours: float | None = Field(default=None, ge=0, le=87_600, examples=[24])
     fetches_at_once: int = Field(default=20, ge=1)
     pages_per_day: int | None = Field(default=None, ge=1, examples=[5000])
     lease_seconds: Seconds = 60
     renew_seconds: Seconds | None = Field(default=None, examples=[15])
-    worker_name: Annotated[str, AfterValidator(_worker_name)] | None = None
+    worker_name: Annotated[str, AfterValidator(_check_worker_name)] | None = None
     # These two have no effect, since a fetch has one job. Files written for 0.1 may contain them.
     split_ads: int | None = None
     parts_at_once: int | None = None
@@ -303,34 +306,34 @@ class Settings(BaseSettings):
         Annotated[SecretStr, _url("https://", "http://", example="https://chat.example/hooks/1")]
         | None
     ) = None
-    alarm_mail: Annotated[str, AfterValidator(_recipients)] | None = None
-    metrics_token: Annotated[SecretStr, AfterValidator(_secret_key)] | None = None
+    alarm_mail: Annotated[str, AfterValidator(_check_recipients)] | None = None
+    metrics_token: Annotated[SecretStr, AfterValidator(_check_secret)] | None = None
     site_url: SiteUrl | None = None
     mail_url: (
         Annotated[SecretStr, _url("smtp://", "smtps://", example="smtp://user:password@host:587")]
         | None
     ) = None
-    mail_from: Annotated[str, AfterValidator(_sender)] | None = None
-    webhook_networks: Annotated[str, AfterValidator(_networks)] = ""
+    mail_from: Annotated[str, AfterValidator(_check_sender)] | None = None
+    webhook_networks: Annotated[str, AfterValidator(_check_networks)] = ""
 
     @model_validator(mode="before")
     @classmethod
-    def _port_of_platform(cls, given: dict[str, Any]) -> dict[str, Any]:
+    def _use_platform_port(cls, given: dict[str, Any]) -> dict[str, Any]:
         """Ignore the address that Kubernetes puts into our variable, and fall back to PORT."""
         if "port" in given and not str(given["port"]).startswith("tcp://"):
             return given
-        rest = {name: value for name, value in given.items() if name != "port"}
+        other_values = {name: value for name, value in given.items() if name != "port"}
         port = os.environ.get("PORT", "")
-        return rest | {"port": port} if port.isascii() and port.isdigit() else rest
+        return other_values | {"port": port} if port.isascii() and port.isdigit() else other_values
 
     @model_validator(mode="before")
     @classmethod
-    def _defaults_of_provider(cls, given: dict[str, Any]) -> dict[str, Any]:
+    def _apply_provider_defaults(cls, given: dict[str, Any]) -> dict[str, Any]:
         source = SOURCES.get(str(given.get("source")).strip().lower())
         return _PROVIDER_DEFAULTS | given if source and source.is_billed else given
 
     @model_validator(mode="after")
-    def _can_work(self) -> Self:
+    def _check_timeouts_and_mail(self) -> Self:
         if self.limits.stall < self.limits.lease:
             raise ValueError(
                 f"{PREFIX}STALL_SECONDS ({self.stall_seconds:g}) must be at least"
@@ -351,7 +354,7 @@ class Settings(BaseSettings):
         return self
 
     @model_validator(mode="after")
-    def _has_one_source(self) -> Self:
+    def _check_source_address(self) -> Self:
         if self.source is None and self.source_url:
             raise ValueError(f"{PREFIX}SOURCE_URL also needs {PREFIX}SOURCE, which says what it is")
         host = urlsplit(self.source_address or "").hostname if self.source else None
@@ -363,7 +366,7 @@ class Settings(BaseSettings):
         return self
 
     @model_validator(mode="after")
-    def _can_search_only_country(self) -> Self:
+    def _check_only_country(self) -> Self:
         code, source = self.only_country, SOURCES[self.source or EMULATOR.name]
         if code and not source.can_search(code):
             raise ValueError(
@@ -378,10 +381,10 @@ class Settings(BaseSettings):
 
     @property
     def source_address(self) -> str | None:
-        """Where searches go; None for the source of a running `ppcfetch up`, or its emulator.
+        """The URL for archive searches; None to use the source or emulator of `ppcfetch up`.
 
-        A real source ignores `archive_url`, which deployment files always set: neither can a key
-        go there, nor can an emulator there pass for real.
+        A real source ignores `archive_url`, which deployment files always set. So no API key is
+        sent there, and an emulator at that URL cannot pass for the real archive.
         """
         if self.source is None:
             return self.archive_url
@@ -394,7 +397,7 @@ class Settings(BaseSettings):
 
     @property
     def says_invented(self) -> bool | None:
-        """Whether the settings call the source's ads invented; None if they do not say."""
+        """Whether the settings declare the source's ads to be emulated; None if unspecified."""
         if self.source is None:
             return self.archive_emulated
         return SOURCES[self.source].is_invented or bool(self.source_url and self.archive_emulated)
@@ -408,33 +411,33 @@ class Settings(BaseSettings):
 
     @property
     def mail_needs_site_url(self) -> bool:
-        """Whether links would be a guess: only `ppcfetch up` on loopback knows its own address."""
+        """Whether `site_url` is missing; only `ppcfetch up` on loopback can infer its own URL."""
         return not self.site_url and (self.database_url is not None or self.host != "127.0.0.1")
 
     @property
     def links_to(self) -> str:
-        """The address that links in messages begin with."""
-        own = f"[{self.host}]" if ":" in self.host else self.host
-        own = "localhost" if own in {"0.0.0.0", "[::]"} else own  # noqa: S104 - no browser opens these
-        host = self.trusted_hosts.partition(",")[0].strip() or f"{own}:{self.port}"
+        """The site's base URL, for links in notifications."""
+        bind_host = f"[{self.host}]" if ":" in self.host else self.host
+        bind_host = "localhost" if bind_host in {"0.0.0.0", "[::]"} else bind_host  # noqa: S104 - no browser opens these
+        host = self.trusted_hosts.partition(",")[0].strip() or f"{bind_host}:{self.port}"
         if host in {"localhost", "127.0.0.1", "[::1]"} and not (self.https or self.proxy_hops):
             host = f"{host}:{self.port}"
         return self.site_url or f"{'https' if self.https else 'http'}://{host}"
 
     @property
     def certificate_address(self) -> str | None:
-        """The address whose certificate is watched; None unless the site has https and a name."""
+        """The URL whose TLS certificate is monitored; None without HTTPS and a host name."""
         has_name = self.site_url or self.trusted_hosts
         return self.links_to if self.https and has_name and "https://" in self.links_to else None
 
     @property
     def private_networks(self) -> tuple[IPv4Network | IPv6Network, ...]:
-        """Networks that webhooks may be in although they are not public."""
+        """The non-public networks to which webhooks may be sent."""
         return tuple(map(ip_network, self.webhook_networks.replace(",", " ").split()))
 
     @property
     def limits(self) -> Limits:
-        """The numbers of the lease protocol."""
+        """The timeouts and retry limits of the job queue."""
         lease = self.lease_seconds
         return Limits(
             lease=timedelta(seconds=lease),
@@ -445,17 +448,17 @@ class Settings(BaseSettings):
         )
 
     def budget_of(self, pool: Pool) -> Budget:
-        """Return how long one job may keep a thread of the pool from others."""
+        """Return how long a job may occupy a thread of the pool before it yields to others."""
         if pool is Pool.INTERACTIVE:
             return Budget(self.interactive_pages, timedelta(seconds=self.interactive_seconds))
-        # A job that waits for the rate limit is not running, so its seconds are counted in pages.
+        # Waiting for the rate limit is not running time, so convert the time limit to pages.
         rate = (self.requests_per_second or inf) * len(self.egresses)
         pages = ceil(min(self.bulk_pages, self.bulk_seconds * rate))
         return Budget(pages, timedelta(seconds=self.bulk_seconds))
 
     @property
     def reach(self) -> WalkScope:
-        """How far back a fetch looks."""
+        """How often a check reads all of a domain's ads, and how far shorter checks overlap."""
         return WalkScope(
             full_every=timedelta(days=self.full_walk_days),
             overlap=timedelta(hours=self.overlap_hours),
@@ -474,12 +477,12 @@ class Settings(BaseSettings):
 
     @property
     def sweep_every(self) -> timedelta:
-        """The time between two sweeps."""
+        """The interval between the workers' maintenance rounds."""
         return timedelta(seconds=self.sweep_seconds)
 
     @property
     def shared(self) -> Mapping[str, object]:
-        """What site and workers must agree on, by the names in the environment."""
+        """The values that site and workers must agree on, by environment variable name."""
         return {f"{PREFIX}{name.upper()}": getattr(self, name) for name in SHARED}
 
     @property
@@ -494,7 +497,7 @@ class Settings(BaseSettings):
 
     @property
     def egresses(self) -> tuple[str, ...]:
-        """The names of the proxies, or of the direct way."""
+        """The names of the routes to the archive: each proxy, or the direct connection."""
         return egress_names(self.ways)
 
     @property
@@ -502,7 +505,7 @@ class Settings(BaseSettings):
         """Whether searches go to the emulator that `ppcfetch up` or Compose has started."""
         is_emulator = self.source in {None, EMULATOR.name} and self.says_invented is not False
         address = self.source_address
-        return address is None or (is_emulator and address == _COMPOSE_EMULATOR)
+        return address is None or (is_emulator and address == _COMPOSE_EMULATOR_URL)
 
     @property
     def is_cautious(self) -> bool:
@@ -542,17 +545,17 @@ def load_settings(**overrides: object) -> Settings:
 
     Raises: ConfigurationError that names every wrong setting, but no value that may be secret.
     """
-    return settings_from({name: one for name, one in overrides.items() if one is not None})
+    return settings_from({name: value for name, value in overrides.items() if value is not None})
 
 
 def settings_from(values: Mapping[str, object]) -> Settings:
-    """Do as `load_settings`, but let a value of None unset its setting."""
-    return _checked(values, _lines(), is_of_server=server_file() is not None)
+    """Load settings like `load_settings`, except that a value of None unsets its setting."""
+    return _build_settings(values, _read_file_lines(), is_of_server=server_file() is not None)
 
 
 def server_file() -> Path | None:
     """Return the file of settings that commands use on an installed server; elsewhere None."""
-    name = os.environ.get(_SERVER_FILE)
+    name = os.environ.get(_SERVER_FILE_VARIABLE)
     return Path(name) if name else None
 
 
@@ -562,49 +565,57 @@ def check_settings_file(file: Path) -> list[str]:
     Raises: ConfigurationError.
     """
     lines = read_lines(file, is_of_server=True)
-    arrived = _names_in_environment()
-    if "INVOCATION_ID" in os.environ and any(line.name in arrived for line in lines):
+    env_names = _names_in_environment()
+    if "INVOCATION_ID" in os.environ and any(line.name in env_names for line in lines):
         # In a systemd unit, the program after this check gets only what is in the environment.
-        lines = [line if line.name in arrived else replace(line, is_read=False) for line in lines]
-    if (override := server_file()) and override.name in _OVERRIDES:
-        lines = _overridden(lines, read_lines(override, is_of_server=True))
-    _checked({}, lines, is_of_server=True)
-    return [slip.sentence for slip in _slips(lines)]
+        lines = [line if line.name in env_names else replace(line, is_read=False) for line in lines]
+    if (override := server_file()) and override.name in _OVERRIDE_FILES:
+        lines = _apply_overrides(lines, read_lines(override, is_of_server=True))
+    _build_settings({}, lines, is_of_server=True)
+    return [mistake.sentence for mistake in _find_mistakes(lines)]
 
 
-def _checked(
+def _build_settings(
     values: Mapping[str, object], lines: Sequence[Line], *, is_of_server: bool
 ) -> Settings:
+    """Validate the settings; raise ConfigurationError if invalid or dangerously mistyped."""
     try:
         if is_of_server:
-            in_file, hidden = _values(lines), _names_in_environment()
-            rest = {name: value for name, value in in_file.items() if name not in hidden}
-            settings = Settings(**{**rest, **values}, _env_file=None)  # type: ignore[arg-type]  # pydantic checks them
+            file_values, env_names = _assigned_values(lines), _names_in_environment()
+            from_file = {
+                name: value for name, value in file_values.items() if name not in env_names
+            }
+            settings = Settings(**{**from_file, **values}, _env_file=None)  # type: ignore[arg-type]  # pydantic checks them
         else:
             settings = Settings(**values, _env_file_encoding=encoding_of(ENV_FILE))  # type: ignore[arg-type]  # as above
-    except ValidationError as invalid:
-        raise ConfigurationError(_explained(invalid, lines)) from None
+    except ValidationError as error:
+        raise ConfigurationError(_describe_errors(error, lines)) from None
     harms = [
-        f"{slip.sentence}. {harm}"
-        for slip in _slips(lines)
-        if (harm := harm_of(slip, dict(settings), is_real=settings.says_invented is False))
+        f"{mistake.sentence}. {harm}"
+        for mistake in _find_mistakes(lines)
+        if (harm := harm_of(mistake, dict(settings), is_real=settings.says_invented is False))
     ]
     if harms:
         raise ConfigurationError("\n".join(harms))
     return settings
 
 
-def _lines() -> list[Line]:
+def _read_file_lines() -> list[Line]:
     file = server_file()
     return read_lines(file or ENV_FILE, is_of_server=file is not None)
 
 
-def _values(lines: Sequence[Line]) -> dict[str, str]:
-    last = {line.name: line.value for line in lines if line.is_read}
-    return {name: value for name, value in last.items() if value and name in Settings.model_fields}
+def _assigned_values(lines: Sequence[Line]) -> dict[str, str]:
+    """Return the last value assigned to each known setting, omitting empty values."""
+    last_values = {line.name: line.value for line in lines if line.is_read}
+    return {
+        name: value
+        for name, value in last_values.items()
+        if value and name in Settings.model_fields
+    }
 
 
-def _overridden(lines: Sequence[Line], overrides: Sequence[Line]) -> list[Line]:
+def _apply_overrides(lines: Sequence[Line], overrides: Sequence[Line]) -> list[Line]:
     names = {line.name for line in overrides if line.is_read}
     return [*(line for line in lines if line.name not in names), *overrides]
 
@@ -614,7 +625,7 @@ def _names_in_environment() -> set[str]:
     return set(by_setting(dict.fromkeys(os.environ, "set")))
 
 
-def _slips(lines: Sequence[Line]) -> Iterator[Slip]:
+def _find_mistakes(lines: Sequence[Line]) -> Iterator[Slip]:
     return find_slips(lines, settings_in_environment(), Settings.model_fields)
 
 
@@ -622,17 +633,23 @@ def _override_warnings() -> Iterator[str]:
     """Yield what is wrong in the files that only a server's site or workers read."""
     if (file := server_file()) is None:
         return
-    for name in _OVERRIDES:
+    for name in _OVERRIDE_FILES:
         try:
             if lines := read_lines(file.with_name(name), is_of_server=True):
-                _checked(_values(lines), _overridden(_lines(), lines), is_of_server=True)
-                yield from (slip.sentence for slip in find_slips(lines, {}, Settings.model_fields))
+                _build_settings(
+                    _assigned_values(lines),
+                    _apply_overrides(_read_file_lines(), lines),
+                    is_of_server=True,
+                )
+                yield from (
+                    mistake.sentence for mistake in find_slips(lines, {}, Settings.model_fields)
+                )
         except ConfigurationError as error:
             yield f"the {name} cannot start: {error}"
 
 
 def by_setting(variables: Mapping[str, str | None]) -> dict[str, str]:
-    """Return the values of our variables that are not empty, by names such as `source_key`."""
+    """Return the non-empty `PPCFETCH_` variables by setting name, such as `source_key`."""
     return {
         name[len(PREFIX) :].lower(): value
         for name, value in variables.items()
@@ -646,82 +663,100 @@ def settings_in_environment() -> dict[str, str]:
 
 
 def unknown_settings() -> list[str]:
-    """Return a sentence for each setting of the environment or `.env` that nothing reads.
+    """Return a warning for each unknown setting in the environment or the settings file.
 
-    They are no errors, because another release may know them.
+    These are not errors, because another release may know the settings.
     """
     try:
-        in_file = [PREFIX + line.name for line in _lines() if line.is_read]
+        in_file = [PREFIX + line.name for line in _read_file_lines() if line.is_read]
     except ConfigurationError:
         return []  # `load_settings` says so.
-    given = {name.upper() for name in (*os.environ, *in_file)}
-    known = {f"{PREFIX}{name.upper()}" for name in Settings.model_fields}
-    known |= {*ELSEWHERE, _SERVER_FILE}
-    sentences = []
-    for name in sorted(given - known):
+    given_names = {name.upper() for name in (*os.environ, *in_file)}
+    known_names = {f"{PREFIX}{name.upper()}" for name in Settings.model_fields}
+    known_names |= {*ELSEWHERE, _SERVER_FILE_VARIABLE}
+    warnings = []
+    for name in sorted(given_names - known_names):
         if name.startswith(PREFIX) and not OF_KUBERNETES.fullmatch(name):
-            close = get_close_matches(name, known, n=1, cutoff=0.8)
-            hint = f"did you mean {close[0]}?" if close else "nothing reads it"
-            sentences.append(f"unknown setting {ascii(name[:MAX_NAME_LENGTH])[1:-1]}: {hint}")
-    return sentences
+            similar = get_close_matches(name, known_names, n=1, cutoff=0.8)
+            hint = f"did you mean {similar[0]}?" if similar else "nothing reads it"
+            warnings.append(f"unknown setting {ascii(name[:MAX_NAME_LENGTH])[1:-1]}: {hint}")
+    return warnings
 
 
 def setting_warnings() -> list[str]:
-    """Return a sentence for each setting that is unknown, or probably not read as it was meant."""
+    """Return a warning for each setting that is unknown or probably mistyped."""
     try:
-        slips = [slip.sentence for slip in _slips(_lines()) if not slip.is_unknown]
+        mistakes = [
+            mistake.sentence
+            for mistake in _find_mistakes(_read_file_lines())
+            if not mistake.is_unknown
+        ]
     except ConfigurationError:
         return []  # `load_settings` says so.
-    return [*unknown_settings(), *slips, *_override_warnings()]
+    return [*unknown_settings(), *mistakes, *_override_warnings()]
 
 
 def why_country_is_unread(file: Path | None = None) -> str:
-    """Return what is wrong with a line that was meant to set the only country; else nothing.
+    """Return the warning about a line that fails to set `only_country`, or an empty string.
 
-    `file` is a server's file of settings, to read besides the one that this process uses.
+    `file` is a server's settings file, to read in addition to this process's own file.
     """
-    lines = [*(read_lines(file, is_of_server=True) if file else ()), *_lines()]
-    if "only_country" in _values(lines) | settings_in_environment():
+    lines = [*(read_lines(file, is_of_server=True) if file else ()), *_read_file_lines()]
+    if "only_country" in _assigned_values(lines) | settings_in_environment():
         return ""
-    for slip in _slips(lines):
-        if slip.name == "only_country" and not means_all_countries(slip.meant or ""):
-            return slip.sentence
+    for mistake in _find_mistakes(lines):
+        if mistake.name == "only_country" and not means_all_countries(mistake.meant or ""):
+            return mistake.sentence
     return ""
 
 
-def _explained(invalid: ValidationError, in_files: Sequence[Line]) -> str:
-    places = {(line.name, line.value): f"{line.place}: " for line in in_files}
-    known = Settings.model_json_schema()["properties"]
-    lines = []
+def _describe_errors(invalid: ValidationError, file_lines: Sequence[Line]) -> str:
+    """Format validation errors for the operator, with file and line where they are known."""
+    locations = {(line.name, line.value): f"{line.place}: " for line in file_lines}
+    schemas = Settings.model_json_schema()["properties"]
+    messages = []
     for error in invalid.errors(include_url=False):
         text = error["msg"].removeprefix("Value error, ")
         field = str(error["loc"][0]) if error["loc"] else ""
         name = f"{PREFIX}{field.upper()}"
         if field and field not in SECRET and error["type"] != "value_error":
-            text = _wrong_value(str(error["input"]), known[field], name)
-        place = places.get((field, str(error["input"])), "")
-        if not field:  # A rule about several settings begins with the name of one.
-            place = next((at for (one, _), at in places.items() if _begins(text, one)), "")
-        lines.append(f"{place}{name}: {text}" if field else place + text)
-        lines += [
-            f"  It {one.doubt}." for one in in_files if one.doubt and place == f"{one.place}: "
+            text = _describe_wrong_value(str(error["input"]), schemas[field], name)
+        location = locations.get((field, str(error["input"])), "")
+        if not field:  # A cross-field error message begins with the name of a setting.
+            location = next(
+                (
+                    prefix
+                    for (setting, _), prefix in locations.items()
+                    if _starts_with_setting(text, setting)
+                ),
+                "",
+            )
+        messages.append(f"{location}{name}: {text}" if field else location + text)
+        messages += [
+            f"  It {line.doubt}."
+            for line in file_lines
+            if line.doubt and location == f"{line.place}: "
         ]
-    return "\n".join(lines)
+    return "\n".join(messages)
 
 
-def _begins(sentence: str, setting: str) -> bool:
+def _starts_with_setting(sentence: str, setting: str) -> bool:
     return sentence.startswith(f"{PREFIX}{setting.upper()} ")
 
 
-def _wrong_value(value: str, schema: Mapping[str, Any], name: str) -> str:
+def _describe_wrong_value(value: str, schema: Mapping[str, Any], name: str) -> str:
     """Return what is expected instead of a value, according to its JSON schema."""
-    kind = next(one for one in schema.get("anyOf", [schema]) if one.get("type") != "null")
-    bounds = [words.format(kind[key]) for key, words in BOUNDS.items() if key in kind]
-    expected = ", ".join([KINDS.get(str(kind.get("type")), "something else"), *bounds])
+    type_schema = next(
+        option for option in schema.get("anyOf", [schema]) if option.get("type") != "null"
+    )
+    bounds = [
+        template.format(type_schema[key]) for key, template in BOUNDS.items() if key in type_schema
+    ]
+    expected = ", ".join([KINDS.get(str(type_schema.get("type")), "something else"), *bounds])
     example = schema.get("examples", [schema.get("default")])[0]
-    such = "" if example is None else f", such as {name}={str(example).lower()}"
-    digits = "" if value.isascii() else "; its digits must be 0 to 9"
-    shown = repr(value if len(value) <= MAX_VALUE_LENGTH else f"{value[:MAX_VALUE_LENGTH]}…")
+    example_hint = "" if example is None else f", such as {name}={str(example).lower()}"
+    digits_hint = "" if value.isascii() else "; its digits must be 0 to 9"
+    shown_value = repr(value if len(value) <= MAX_VALUE_LENGTH else f"{value[:MAX_VALUE_LENGTH]}…")
     if "@" in value or "://" in value:  # It may contain a password.
-        shown = "what is set"
-    return f"{shown} must be {expected}{such}{digits}"
+        shown_value = "what is set"
+    return f"{shown_value} must be {expected}{example_hint}{digits_hint}"

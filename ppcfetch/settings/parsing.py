@@ -1,6 +1,10 @@
-"""Settings as people type and save them: the lines of a file, lists, and the data folder.
+"""Parse settings files, and hand-typed values such as folders and lists of addresses.
 
-A health check imports this module too, so it needs neither pydantic nor the rest of ppcfetch.
+A file is either a `.env` in dotenv syntax or, with `is_of_server`, an installed server's file in
+systemd's syntax (see `server_settings`). Lines that mention a setting without assigning it are
+returned too, so that `likely_mistakes` can warn about them.
+
+A health check also imports this module, so it avoids pydantic and most of ppcfetch.
 """
 
 import os
@@ -25,35 +29,35 @@ from ppcfetch.settings.server_settings import (
 ENV_FILE = Path(".env")
 
 _QUOTES = "\"'`“”„\u2018’«» \t"
-_SETTING = re.compile(r"PPCFETCH_(\w+)", re.IGNORECASE | re.ASCII)
-_MENTION = re.compile(
+_SETTING_NAME_PATTERN = re.compile(r"PPCFETCH_(\w+)", re.IGNORECASE | re.ASCII)
+_MENTION_PATTERN = re.compile(
     r"(?:(?<![\w$/{])PPC[_-]?FETCH[_ .-]+|^\s*(?=(?:readers|registration|only_country)\s*[:=]))"
     r"([a-z][\w-]*)(?=[\"']?(?:\s*[:=]|\s|$)[\s:=]*(.*))",
     re.IGNORECASE | re.ASCII,
 )
-"""The name of a setting and what follows it, also in the syntax of another program."""
-_HOST = re.compile(r"(?:https?://)?(\[[\da-fA-F:]+\][:\d]*|[\w.:*-]+)(?:/[^\s,;]*)?")
+"""Captures a setting's name and value even in the wrong syntax, such as `ppcfetch.port: 80`."""
+_HOST_PATTERN = re.compile(r"(?:https?://)?(\[[\da-fA-F:]+\][:\d]*|[\w.:*-]+)(?:/[^\s,;]*)?")
 
 
 @dataclass(frozen=True, slots=True)
 class Line:
-    """A line of a file that names a setting."""
+    """A line of a settings file that assigns or mentions a setting."""
 
     place: str
-    """The file and the number of the line."""
+    """The location for messages, such as ".env, line 3"."""
     name: str
-    """In lower case and without the prefix, such as `data_dir`."""
+    """The setting's name in lower case and without the prefix, such as `data_dir`."""
     value: str
     is_read: bool
     """False if the line has no effect, as with a colon in place of the equals sign."""
     doubt: str = ""
-    """Why the value may not be the one that was meant, as the end of a sentence."""
+    """A warning about the value, such as "names a variable that is not set"; empty if none."""
     unexpanded: str | None = None
     """The value as typed, if a variable in it is not set and was left out."""
 
 
 def encoding_of(file: Path) -> str:
-    """Return a file's encoding. Raises: ConfigurationError if a value would have to be guessed."""
+    """Return a file's encoding. Raises: ConfigurationError if its values cannot be decoded."""
     try:
         return detect_encoding(file)
     except UnreadableSettings as error:
@@ -69,11 +73,12 @@ def entries_of(file: Path, *, is_of_server: bool) -> list[Entry]:
         raise ConfigurationError(str(error)) from None
     entries = []
     for binding in parse_stream(StringIO(file.read_text(encoding_of(file)))):
-        whole, line = binding.original
-        blank = whole.removesuffix(text := whole.lstrip())
+        # dotenv includes preceding blank lines in a binding; give them a separate entry.
+        raw_text, line = binding.original
+        whitespace = raw_text.removesuffix(text := raw_text.lstrip())
         name = binding.key or "" if binding.value is not None else ""
-        entries.append(Entry(line, blank))
-        entries.append(Entry(line + blank.count("\n"), text, name, binding.value or ""))
+        entries.append(Entry(line, whitespace))
+        entries.append(Entry(line + whitespace.count("\n"), text, name, binding.value or ""))
     return entries
 
 
@@ -84,37 +89,40 @@ def read_lines(file: Path, *, is_of_server: bool = False) -> list[Line]:
     lines, variables = [], dict(os.environ)
     for entry in entries_of(file, is_of_server=is_of_server):
         if is_of_server:
-            value, doubt, unexpanded = entry.value, _shell_syntax(entry.unquoted), None
+            value, warning, unexpanded = entry.value, _shell_syntax_warning(entry.unquoted), None
         else:
-            value, unexpanded = _expand(entry.value, variables)
-            doubt = "names a variable that is not set" if unexpanded else ""
+            value, unexpanded = _expand_variables(entry.value, variables)
+            warning = "names a variable that is not set" if unexpanded else ""
             variables[entry.name] = value
-        mentions = list(_mentions(file, entry))
-        if setting := _SETTING.fullmatch(entry.name):
-            place, name = f"{file}, line {entry.line}", setting[1].lower()
-            read = Line(place, name, value, is_read=True, doubt=doubt, unexpanded=unexpanded)
-            mentions[:1] = [read]
+        mentions = list(_find_mentions(file, entry))
+        if setting := _SETTING_NAME_PATTERN.fullmatch(entry.name):
+            location, name = f"{file}, line {entry.line}", setting[1].lower()
+            assignment = Line(
+                location, name, value, is_read=True, doubt=warning, unexpanded=unexpanded
+            )
+            # The first mention is the assignment itself.
+            mentions[:1] = [assignment]
         lines += mentions
     return lines
 
 
-def _mentions(file: Path, entry: Entry) -> Iterator[Line]:
+def _find_mentions(file: Path, entry: Entry) -> Iterator[Line]:
     for number, text in enumerate(re.split(r"\r\n?|\n", entry.text), entry.line):
-        for name, rest in _MENTION.findall(COMMENT.sub("", text)):
-            setting, value = name.lower().replace("-", "_"), rest.strip(f"{_QUOTES},;")
+        for name, raw_value in _MENTION_PATTERN.findall(COMMENT.sub("", text)):
+            setting, value = name.lower().replace("-", "_"), raw_value.strip(f"{_QUOTES},;")
             yield Line(f"{file}, line {number}", setting, value, is_read=False)
 
 
-def _expand(typed: str, variables: dict[str, str]) -> tuple[str, str | None]:
-    """Return a value of `.env` with each `${NAME}` filled in, and as typed if one is not set."""
-    parts = list(parse_variables(typed))
-    needed = {part.name for part in parts if isinstance(part, Variable) and part.default is None}
+def _expand_variables(raw_value: str, variables: dict[str, str]) -> tuple[str, str | None]:
+    """Expand each `${NAME}`; return (result, `raw_value` if a variable is unset else None)."""
+    parts = list(parse_variables(raw_value))
+    required = {part.name for part in parts if isinstance(part, Variable) and part.default is None}
     value = "".join(part.resolve(variables) for part in parts)
-    return value, typed if needed - variables.keys() else None
+    return value, raw_value if required - variables.keys() else None
 
 
-def _shell_syntax(unquoted: str) -> str:
-    """Return a doubt about a value that a shell would read differently from a server."""
+def _shell_syntax_warning(unquoted: str) -> str:
+    """Return a warning if a value has a `#` or `$` that only a shell would interpret, else ""."""
     if re.search(r"(?:^|\s)#", unquoted):
         return "includes the # and what follows it: give a comment its own line, or use quotes"
     if re.search(r"^\$\w|\$[{(]", unquoted):
@@ -123,17 +131,17 @@ def _shell_syntax(unquoted: str) -> str:
 
 
 def meant_folder(typed: Path) -> Path:
-    """Return a folder as a shell would read it, with `~` and `$HOME`, and without stray quotes."""
+    """Expand `~` and variables in a path as a shell would, and strip stray quotes."""
     return Path(os.path.expanduser(os.path.expandvars(str(typed).strip(_QUOTES))))  # noqa: PTH111 - Path's raises for an unknown user
 
 
 def data_folder(typed: Path) -> Path:
-    """Return the folder that was meant, unless one with the literal name already holds data."""
+    """Return the expanded path, unless a folder with the literal name already holds data."""
     return typed if is_in_use(typed) else meant_folder(typed)
 
 
 def is_in_use(folder: Path) -> bool:
-    """Return whether a folder exists and has something in it."""
+    """Return whether a folder exists and is not empty."""
     try:
         return any(folder.iterdir())
     except OSError:
@@ -141,11 +149,11 @@ def is_in_use(folder: Path) -> bool:
 
 
 def mail_addresses(typed: str) -> list[str]:
-    """Return the addresses of a list with any separator, or a single address as it was typed."""
-    found = [*dict.fromkeys(re.findall(r'[^\s,;<>"\[\]]+@[^\s,;<>"\[\]]+', typed))]
-    return found if found[1:] else [typed]
+    """Split a list of e-mail addresses; text with fewer than two stays a single item."""
+    addresses = [*dict.fromkeys(re.findall(r'[^\s,;<>"\[\]]+@[^\s,;<>"\[\]]+', typed))]
+    return addresses if addresses[1:] else [typed]
 
 
 def host_names(typed: str) -> str:
-    """Return the hosts of a list with any separator, without schemes and separated by commas."""
-    return ",".join(_HOST.findall(typed)) or typed
+    """Normalise a host list: `https://a.example; b.example` becomes `a.example,b.example`."""
+    return ",".join(_HOST_PATTERN.findall(typed)) or typed

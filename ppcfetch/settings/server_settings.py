@@ -24,31 +24,34 @@ from typing import NamedTuple
 
 COMMENT = re.compile(r"(?:^|[\s\ufeff])#.*|^\s*(?:;|//|rem\s).*", re.IGNORECASE)
 
-_QUOTED = re.compile(r"""(?:'([^']*)'|"((?:[^"\\]|\\.)*)")[ \t]*""", re.DOTALL)
+_QUOTED_PATTERN = re.compile(r"""(?:'([^']*)'|"((?:[^"\\]|\\.)*)")[ \t]*""", re.DOTALL)
 _BLANK = r"[ \t\xa0\u200b\ufeff]"
-_ENTRY = re.compile(
+# Matches an assignment, or else any one line. In `export A="b c"d`, the group `left` is `export A`,
+# `quoted` is `"b c"`, and `bare` is `d`.
+_ENTRY_PATTERN = re.compile(
     rf"(?:(?P<left>{_BLANK}*(?P<export>export{_BLANK}+)?(?P<name>[A-Za-z_]\w*){_BLANK}*)=[ \t]*"
-    rf"(?P<quoted>(?:{_QUOTED.pattern})*)(?P<bare>(?:[^\\\r\n]|\\.?)*)|[^\r\n]*)(?:\r\n?|\n|\Z)",
+    rf"(?P<quoted>(?:{_QUOTED_PATTERN.pattern})*)(?P<bare>(?:[^\\\r\n]|\\.?)*)|[^\r\n]*)(?:\r\n?|\n|\Z)",
     re.ASCII | re.DOTALL,
 )
-_SWALLOWED = re.compile(r"[\r\n]\s*(?:export\s+)?PPCFETCH_\w+\s*=", re.IGNORECASE)
-_SECRET_KEY = "PPCFETCH_SECRET_KEY"  # noqa: S105 - its name
+# Matches a later setting that an open quote or a trailing backslash has pulled into a value.
+_RUNAWAY_VALUE_PATTERN = re.compile(r"[\r\n]\s*(?:export\s+)?PPCFETCH_\w+\s*=", re.IGNORECASE)
+_SECRET_KEY_NAME = "PPCFETCH_SECRET_KEY"  # noqa: S105 - its name
 
 
 class UnreadableSettings(ValueError):
-    """A value would have to be guessed. The message names the file and the line."""
+    """A settings file cannot be parsed unambiguously. The message names the file and line."""
 
 
 class Entry(NamedTuple):
-    """A line of a file, or several if a value continues."""
+    """One line of a settings file, or several lines if a value spans them."""
 
     line: int
     text: str
     name: str = ""
-    """The variable that is set; empty for comments and all else."""
+    """The assigned variable; empty for comments and other lines that assign nothing."""
     value: str = ""
     unquoted: str = ""
-    """The part of the value that stands outside quotes, as typed."""
+    """The part of the value outside quotes, as typed."""
     is_dropped_by_systemd: bool = False
 
 
@@ -63,6 +66,7 @@ def detect_encoding(file: Path) -> str:
     try:
         content.decode(encoding)
     except UnicodeDecodeError:
+        # An unknown encoding is harmless if only comments have non-ASCII characters.
         for number, line in enumerate(content.splitlines(), 1):
             if not COMMENT.sub("", line.decode("latin-1")).isascii():
                 problem = f"{file} is not UTF-8 in line {number}: save it as UTF-8"
@@ -73,9 +77,9 @@ def detect_encoding(file: Path) -> str:
 
 def read_entries(file: Path) -> list[Entry]:
     """Return all lines of a file. Raises: UnreadableSettings, OSError."""
-    entries = list(_parse(file.read_bytes().decode(detect_encoding(file)), file))
-    # Another key would sign everybody out, so the one that systemd reads is preferred.
-    keys = [entry for entry in entries if entry.name == _SECRET_KEY]
+    entries = list(_parse_entries(file.read_bytes().decode(detect_encoding(file)), file))
+    # Changing the secret key would sign all users out, so prefer the key that systemd reads.
+    keys = [entry for entry in entries if entry.name == _SECRET_KEY_NAME]
     if any(key.value and not key.is_dropped_by_systemd for key in keys):
         ignored = [key for key in keys if key.is_dropped_by_systemd]
         return [Entry(entry.line, entry.text) if entry in ignored else entry for entry in entries]
@@ -83,62 +87,71 @@ def read_entries(file: Path) -> list[Entry]:
 
 
 def with_lines(entries: Sequence[Entry], lines: Mapping[str, str]) -> str:
-    """Return a file's text with new lines for some variables; an empty line removes a variable."""
-    new = dict(lines)
-    texts = [new.pop(entry.name, "") if entry.name in lines else entry.text for entry in entries]
-    kept = "".join(texts)
-    while kept and (kept.endswith("\\\n") or not kept.endswith("\n")):
-        kept += "\n"
-    return kept + "".join(new.values())
+    """Return a file's text with assignments replaced or appended.
+
+    `lines` maps each variable to its whole new line; an empty string removes the variable.
+    """
+    remaining = dict(lines)
+    texts = [
+        remaining.pop(entry.name, "") if entry.name in lines else entry.text for entry in entries
+    ]
+    content = "".join(texts)
+    # End the last line, and any backslash continuation, before appending.
+    while content and (content.endswith("\\\n") or not content.endswith("\n")):
+        content += "\n"
+    return content + "".join(remaining.values())
 
 
-def _parse(text: str, file: Path) -> Iterator[Entry]:
+def _parse_entries(text: str, file: Path) -> Iterator[Entry]:
     line, follows_backslash = 1, False
-    for found in _ENTRY.finditer(text):
-        name, bare = found["name"] or "", found["bare"] or ""
-        if "\0" in found[0]:
+    for match in _ENTRY_PATTERN.finditer(text):
+        name, unquoted = match["name"] or "", match["bare"] or ""
+        if "\0" in match[0]:
             raise UnreadableSettings(f"{file}, line {line}: this is not text: save it as UTF-8")
-        if bare.startswith(("'", '"')) or _SWALLOWED.search(found[0]):
+        if unquoted.startswith(("'", '"')) or _RUNAWAY_VALUE_PATTERN.search(match[0]):
             raise UnreadableSettings(
                 f"{file}, line {line}: the value of {name} runs into the next lines: close its"
                 " quotes, or remove the backslash at its end"
             )
-        is_ours = name.upper().startswith("PPCFETCH_")
-        if found["export"]:  # The line was written for a shell, where a comment may follow.
-            bare = re.sub(r"(?<=[ \t])#.*", "", text[found.start("bare") - 1] + bare)[1:]
-            if not is_ours and "$" in found["quoted"] + bare:
+        is_setting = name.upper().startswith("PPCFETCH_")
+        if match["export"]:  # The line was written for a shell, where a comment may follow.
+            unquoted = re.sub(r"(?<=[ \t])#.*", "", text[match.start("bare") - 1] + unquoted)[1:]
+            if not is_setting and "$" in match["quoted"] + unquoted:
                 name = ""  # Taken literally, `export PATH=$PATH:/opt` would do harm.
         if name:
-            is_dropped = follows_backslash or found["left"].strip(" \t") != name
-            value = _value(found["quoted"], bare)
-            yield Entry(line, found[0], name.upper() if is_ours else name, value, bare, is_dropped)
+            is_dropped = follows_backslash or match["left"].strip(" \t") != name
+            value = _unescape_value(match["quoted"], unquoted)
+            yield Entry(
+                line, match[0], name.upper() if is_setting else name, value, unquoted, is_dropped
+            )
         else:
-            yield Entry(line, found[0])
+            yield Entry(line, match[0])
         # Before version 254, systemd continues a comment after a backslash.
-        follows_backslash = bool(re.fullmatch(r"\s*[#;].*\\\n", found[0]))
-        line += len(re.findall(r"\r\n?|\n", found[0]))
+        follows_backslash = bool(re.fullmatch(r"\s*[#;].*\\\n", match[0]))
+        line += len(re.findall(r"\r\n?|\n", match[0]))
 
 
-def _value(quoted: str, bare: str) -> str:
+def _unescape_value(quoted: str, unquoted: str) -> str:
+    """Join the quoted and unquoted parts of a value, removing quotes and escapes like systemd."""
     parts = [
         single or re.sub(r'\\(?:(["\\`$])|\n)', r"\1", double)
-        for single, double in _QUOTED.findall(quoted)
+        for single, double in _QUOTED_PATTERN.findall(quoted)
     ]
-    return "".join(parts) + re.sub(r"\\(?:[\r\n]|(.?))|[ \t]+\Z", r"\1", bare)
+    return "".join(parts) + re.sub(r"\\(?:[\r\n]|(.?))|[ \t]+\Z", r"\1", unquoted)
 
 
-def _existing(files: Sequence[str]) -> list[Path]:
+def _files_to_read(files: Sequence[str]) -> list[Path]:
     """Return the first file, which is required, and the overrides that exist."""
     return [Path(files[0]), *filter(Path.exists, map(Path, files[1:]))]
 
 
-def _variables(files: Sequence[str]) -> dict[str, str]:
-    entries = (entry for file in _existing(files) for entry in read_entries(file))
+def _read_variables(files: Sequence[str]) -> dict[str, str]:
+    entries = (entry for file in _files_to_read(files) for entry in read_entries(file))
     return {entry.name: entry.value for entry in entries if entry.name}
 
 
-def _line(name: str, value: str) -> str:
-    """Return an assignment that means the same here, to systemd and to a shell."""
+def _format_assignment(name: str, value: str) -> str:
+    """Return a `NAME=value` line that this module, systemd and a shell all read alike."""
     if re.fullmatch(r"[\w@%+=:,./-]*", value, re.ASCII):
         return f"{name}={value}\n"
     escaped = re.sub(r'["\\`$]', r"\\\g<0>", value)
@@ -146,33 +159,38 @@ def _line(name: str, value: str) -> str:
 
 
 def _write_privately(file: Path, text: str) -> None:
+    """Replace a file atomically, making it readable only by its owner."""
     os.umask(0o077)
     file.parent.mkdir(exist_ok=True)
-    new = file.with_name(f"{file.name}.{os.getpid()}")
-    with new.open("xb") as stream:
+    temporary = file.with_name(f"{file.name}.{os.getpid()}")
+    with temporary.open("xb") as stream:
         stream.write(text.encode())
         stream.flush()
         os.fsync(stream.fileno())
-    new.replace(file)
+    temporary.replace(file)
 
 
 def _main(arguments: list[str]) -> None:
     match arguments:
         case ["run", *words]:
             end = words.index("--")
-            os.execve(words[end + 1], words[end + 1 :], os.environ | _variables(words[:end]))  # noqa: S606 - the caller's own command
+            os.execve(words[end + 1], words[end + 1 :], os.environ | _read_variables(words[:end]))  # noqa: S606 - the caller's own command
         case ["write", target, *files]:
-            lines = (_line(name, value) for name, value in _variables(files).items())
+            lines = (
+                _format_assignment(name, value) for name, value in _read_variables(files).items()
+            )
             _write_privately(Path(target), "".join(lines))
         case ["get", file, name]:
-            sys.stdout.write(_variables([file]).get(name, ""))
+            sys.stdout.write(_read_variables([file]).get(name, ""))
         case ["set", file, name]:
-            text = with_lines(read_entries(Path(file)), {name: _line(name, sys.stdin.read())})
+            text = with_lines(
+                read_entries(Path(file)), {name: _format_assignment(name, sys.stdin.read())}
+            )
             _write_privately(Path(file).resolve(), text)
         case ["dropped", *files]:
             sys.stdout.writelines(
                 f"{path}, line {entry.line}: {entry.name}\n"
-                for path in _existing(files)
+                for path in _files_to_read(files)
                 for entry in read_entries(path)
                 if entry.is_dropped_by_systemd
             )
