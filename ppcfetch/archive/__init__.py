@@ -1,4 +1,5 @@
-"""The public ad archive: what it is asked, what it answers, and how often it may be asked.
+"""Access to "the archive": Google's public Ads Transparency Center, where all our ads come from.
 
-Read `ad`, `ports` and `client` first, then `transport`, `wire`, `preview` and `rate_limit`.
+This package builds requests, parses responses and enforces rate limits. Read `ad`, `ports` and
+`client` first, then `transport`, `wire`, `preview` and `rate_limit`.
 """

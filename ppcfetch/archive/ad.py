@@ -1,6 +1,7 @@
-"""What the archive says about ads, in our own terms.
+"""Data types for searching Google's ad archive: queries, result pages, ads and advertisers.
 
-CONTRIBUTING.md has the steps for adding a field of an ad.
+Every archive client uses these types, whether it calls Google directly or through a paid provider
+such as SerpApi. CONTRIBUTING.md explains how to add a field to `Ad`.
 """
 
 from dataclasses import dataclass, field
@@ -17,34 +18,34 @@ class AdFormat(StrEnum):
     IMAGE = "image"
     VIDEO = "video"
     UNKNOWN = "unknown"
-    """No format, or one that the archive added later."""
+    """The archive gave no format, or a format that this release does not know."""
 
 
 class PreviewKind(StrEnum):
-    """What the archive offers to look at: a picture, a script that draws the ad, or nothing."""
+    """The form of an ad's preview: a picture, a script that draws the ad, a web page, or none."""
 
     IMAGE = "image"
     SCRIPT = "script"
     NONE = "none"
     PAGE = "page"
-    """A web page of its own, usually an animation, which the archive shows in an iframe."""
+    """A standalone web page, usually an animation, which the archive shows in an iframe."""
 
 
 @dataclass(frozen=True, slots=True)
 class Preview:
-    """Where to look at an ad."""
+    """A link to the picture, script or web page that shows what an ad looks like."""
 
     kind: PreviewKind
     url: str | None = None
     """None only if `kind` is NONE."""
     width: int | None = None
-    """In CSS pixels; known only for pictures and pages, like the height."""
+    """Width and height are in CSS pixels, and are known only for pictures and web pages."""
     height: int | None = None
 
 
 @dataclass(frozen=True, slots=True)
 class Ad:
-    """One ad on a page of the archive; None means missing or impossible there."""
+    """An ad in the search results. A field is None if its value was missing or invalid."""
 
     advertiser_id: str
     creative_id: str
@@ -53,17 +54,17 @@ class Ad:
     first_shown: datetime | None
     last_shown: datetime | None
     days_shown: int | None
-    """On how many days it was shown; these need not follow each other."""
+    """The number of days on which the ad was shown. The days need not be consecutive."""
     preview: Preview
 
 
 WHOLE_SHARE = 0.75
-"""A list with a smaller share of the expected ads has ended early."""
+"""Search results that end with less than this fraction of the expected ads count as truncated."""
 
 
 @dataclass(frozen=True, slots=True)
 class TotalRange:
-    """How many ads the archive says there are: exact below 100, otherwise rounded."""
+    """The archive's count of matching ads: exact below 100, else a range such as 200 to 300."""
 
     lower: int
     upper: int
@@ -71,52 +72,53 @@ class TotalRange:
 
 @dataclass(frozen=True, slots=True)
 class Query:
-    """A search for all ads that lead to a domain, or of the advertiser that stands in its place."""
+    """A search for all ads that link to a domain, or for all ads of an advertiser."""
 
     domain: DomainName
+    """The domain, or an advertiser's ID."""
     region: str | None = None
     """Only ads shown in this country, an ISO code such as ``DE``."""
     expects_ads: bool = field(default=False, compare=False)
-    """The domain had some, so an empty answer is always checked."""
+    """Whether the domain had ads before, in which case an empty response is always verified."""
     platform: str | None = None
     """Only ads shown on this platform, such as ``youtube``."""
     bypasses_cache: bool = field(default=False, compare=False)
-    """A provider must ask the archive again, although its stored response would be free."""
+    """Whether a provider must query the archive again, rather than use its free cached response."""
     is_retried: bool = field(default=False, compare=False)
-    """The caller itself asks again if nothing follows a cursor, so a provider's client does not."""
+    """Whether the caller retries an empty page after a cursor, so a provider's client need not."""
 
 
 @dataclass(frozen=True, slots=True)
 class Advertiser:
-    """An account that the archive knows, with or without ads."""
+    """An advertiser account in the archive, with or without ads."""
 
     advertiser_id: str
     name: str | None
     country: str | None = None
-    """Where it is based, as an ISO code."""
+    """The ISO code of the country where the advertiser is based."""
     legal_name: str | None = None
     is_verified: bool | None = None
-    """Whether the archive marks its identity as verified; None if it was not asked."""
+    """Whether the archive marks the advertiser's identity as verified; None if unknown."""
     is_political: bool = False
     """Whether the archive counts it as a political advertiser. Our searches miss such ads."""
 
     @property
     def has_profile(self) -> bool:
-        """Whether more is known of it than its ads say."""
+        """Whether the legal name or verification status is known. Ads carry neither."""
         return self.is_verified is not None or self.legal_name is not None
 
 
 @dataclass(frozen=True, slots=True)
 class ArchivePage:
-    """One page of search results, newest last shown first."""
+    """One page of search results, with the most recently shown ads first."""
 
     ads: tuple[Ad, ...]
     next_cursor: str | None
     """None on the last page."""
     total: TotalRange | None
     warnings: tuple[str, ...] = ()
-    """What was left out or repaired, one short text for each kind."""
+    """What the parser dropped or repaired, such as ``2 × row without a name``."""
     advertiser: Advertiser | None = None
     """The advertiser that was searched for, if it has no ads but the archive knows it."""
     is_full: bool = field(default=False, compare=False)
-    """Whether the page had as many rows as were asked for, with those that were left out."""
+    """Whether the response had as many rows as requested, including any that the parser dropped."""

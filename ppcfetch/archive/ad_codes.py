@@ -1,4 +1,4 @@
-"""The numbers in the table `ads` that stand for formats and kinds of previews."""
+"""The integer codes under which the `ads` table stores ad formats and preview kinds."""
 
 from ppcfetch.archive.ad import AdFormat, PreviewKind
 
@@ -8,7 +8,7 @@ FORMAT_CODES = {
     AdFormat.IMAGE: 2,
     AdFormat.VIDEO: 3,
 }
-FORMATS = {code: word for word, code in FORMAT_CODES.items()}
+FORMATS = {code: ad_format for ad_format, code in FORMAT_CODES.items()}
 
 PREVIEW_CODES = {
     PreviewKind.NONE: 0,
@@ -16,4 +16,4 @@ PREVIEW_CODES = {
     PreviewKind.SCRIPT: 2,
     PreviewKind.PAGE: 3,
 }
-PREVIEWS = {code: word for word, code in PREVIEW_CODES.items()}
+PREVIEWS = {code: kind for kind, code in PREVIEW_CODES.items()}

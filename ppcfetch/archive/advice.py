@@ -1,7 +1,7 @@
-"""What an operator can do when a source fails: one piece of advice for each cause.
+"""Maps errors from the ad archive or a provider to advice for the operator.
 
-Jobs, blocks and egresses store only the text of an error, so the cause is told from that text.
-tests/contract/archive/test_advice.py compares the result with each fault of the emulator.
+Jobs and rate limiters store only an error's message, so the cause is recognised from that text.
+tests/contract/archive/test_advice.py checks the advice for each fault that the emulator simulates.
 """
 
 import re
@@ -9,11 +9,11 @@ from enum import StrEnum
 
 from ppcfetch.words import _
 
-_RECORD = "send its maintainers the file from 'ppcfetch archive record DOMAIN FILE'"
+_SEND_RECORDING = "send its maintainers the file from 'ppcfetch archive record DOMAIN FILE'"
 
 
 class Advice(StrEnum):
-    """A clause without a semicolon, so that it can end an alarm's message."""
+    """What the operator can do, as a clause without semicolons that can end an alarm's message."""
 
     BLOCKED = (
         "wait, or use a provider, since a block can last over a day:"
@@ -29,16 +29,16 @@ class Advice(StrEnum):
         "set PPCFETCH_ARCHIVE_CONTROL_DOMAIN to a large advertiser in that country and restart any"
         " workers, or try again later if it already is one"
     )
-    UNAVAILABLE = f"wait, and if this lasts, update ppcfetch or {_RECORD}"
-    UNREADABLE = f"update ppcfetch, or {_RECORD}"
+    UNAVAILABLE = f"wait, and if this lasts, update ppcfetch or {_SEND_RECORDING}"
+    UNREADABLE = f"update ppcfetch, or {_SEND_RECORDING}"
 
     @property
     def sentence(self) -> str:
-        """The advice as it stands by itself."""
+        """The advice as a complete sentence."""
         return _("What to do: {}.").format(self)
 
 
-_WORDS_OF_ERRORS = {
+_ERROR_PATTERNS = {
     Advice.BLOCKED: (
         "the archive (redirects us|refuses this address|asks for fewer calls|answers nothing"
         r"|answers with a web page|answers with error \S+ status 8\b)"
@@ -58,14 +58,17 @@ _WORDS_OF_ERRORS = {
         "|answered in encoding|no ad of the page|the page counts more ads"
     ),
 }
-_CAUSE = re.compile(
-    "|".join(f"(?P<{advice.name}>{words})" for advice, words in _WORDS_OF_ERRORS.items())
+_CAUSE_PATTERN = re.compile(
+    "|".join(f"(?P<{advice.name}>{pattern})" for advice, pattern in _ERROR_PATTERNS.items())
 )
-"""The earliest match decides, because an error may go on to quote the source."""
+"""The leftmost match decides, because the rest of an error message may quote the remote server."""
 
 
 def advice_for(error: Exception | str | None, *, of_previews: bool = False) -> Advice | None:
-    """Return the advice for an error or its stored text; None unless a source is the cause."""
-    found = _CAUSE.search(str(error or ""))
-    advice = Advice[found.lastgroup] if found and found.lastgroup else None
+    """Return the advice for an error or its message, or None if the error has an unrelated cause.
+
+    Set `of_previews` if the failed request was for an ad's preview, where a provider cannot help.
+    """
+    match = _CAUSE_PATTERN.search(str(error or ""))
+    advice = Advice[match.lastgroup] if match and match.lastgroup else None
     return Advice.PREVIEWS_BLOCKED if of_previews and advice is Advice.BLOCKED else advice

@@ -1,4 +1,9 @@
-"""The archive's client: one request, one answer, within one deadline."""
+"""The HTTP client for Google's ad archive, and the base class of the paid providers' clients.
+
+Each request uses an egress (a proxy, or the direct connection), which callers name with `via`. The
+archive may block an egress silently, by returning empty results. An empty result is therefore
+verified with a control query: a search for a domain that is known to have ads.
+"""
 
 import time
 from collections.abc import Callable, Sequence
@@ -39,7 +44,7 @@ KNOWN_TO_ADVERTISE = DomainName("google.com")
 
 @dataclass(frozen=True, slots=True)
 class Route:
-    """An egress with its connections and its own control query: one alone can be blocked."""
+    """An egress's connections and control query. Each egress can be blocked separately."""
 
     name: str
     transport: Transport
@@ -47,9 +52,9 @@ class Route:
 
 
 class ArchiveClient:
-    """Asks the archive at one address and no other; threads can share it.
+    """A thread-safe client that sends all its requests to one base URL.
 
-    It never repeats a request, except after an empty answer.
+    It never retries a request, except after an empty response.
     """
 
     def __init__(  # noqa: PLR0913 - all but one are optional
@@ -69,19 +74,20 @@ class ArchiveClient:
         only_country: str | None = None,
         control_history: ControlHistory | None = None,
     ) -> None:
-        """Prepare an egress for each proxy, or a direct one if there are none.
+        """Set up an egress for each proxy, or a direct egress if there are no proxies.
 
         Args:
-            deadline: bounds each call of a method, control query included.
-            control: a domain that certainly has ads at this address.
-            on_extra: is told the egress of each request beyond the first of a call.
-            is_on_trial: says whether an egress may still be blocked. The control query then comes
-                first, so that even a silent block costs one request.
-            rest_after_change: if given, the control query follows a page that we do not understand.
-                If it fails as well, the domain is not to blame: the archive counts as unavailable
+            deadline: the timeout for each method call, including any control query.
+            control: the domain that the control query searches for.
+            control_memory: how long a successful control query stays valid.
+            on_extra: called with the egress name for each request after a call's first.
+            is_on_trial: returns whether an egress may still be blocked. If so, the control query is
+                sent first, so that even a silent block costs only one request.
+            rest_after_change: if set, an unparsable page triggers the control query. If that is
+                unparsable too, the domain is not to blame, and the archive counts as unavailable
                 for this long.
-            only_country: the ISO code that every search for ads carries.
-            control_history: what other clients know of the control domain in that country.
+            only_country: the ISO code of a country to which every search for ads is restricted.
+            control_history: shared record of whether the control domain has had ads there.
         """
         self.only_country = only_country
         self._address = checked_address(address)
@@ -93,106 +99,109 @@ class ArchiveClient:
             )
             for proxy in proxies or (None,)
         }
-        self._deadline = deadline
+        self._timeout = deadline
         self._now = now
         self._on_extra = on_extra
         self._is_on_trial = is_on_trial
-        self._rest_after_change = rest_after_change
+        self._format_change_delay = rest_after_change
 
     def page(self, query: Query, cursor: str | None, *, via: str | None = None) -> ArchivePage:
-        """Request one page over an egress, by default the first; cursor None is the first page.
+        """Request one page of ads; the first page if `cursor` is None.
 
-        `{}` can mean "no ads" or a silent block, so it is believed only if the control query finds
-        ads over the same egress. An empty body can also be an accident: it must come twice.
+        `via` defaults to the first egress. A response of `{}` is accepted as "no ads" only if the
+        control query finds ads over the same egress. An empty body may be a glitch, so it must also
+        occur twice.
 
-        Raises: the errors that the protocol `Archive` lists; with an only country, also
-        ControlHasNoAds, and NotOffered for a query in another one.
+        Raises: the errors listed in the `Archive` protocol. With `only_country`, also
+        ControlHasNoAds, and NotOffered for a query in another country.
         """
         if country := self.only_country:
             if reason := why_no_look_up(country, query.region or country):
                 raise NotOffered(reason)
             query = replace(query, region=country)
-        egress, by = self._begin(via)
+        egress, deadline = self._begin(via)
         try:
-            return self._believable_page(egress, query, cursor, by)
+            return self._believable_page(egress, query, cursor, deadline)
         except ArchiveChanged:
-            if self._rest_after_change:
-                self._confirm(egress, by, afresh=True)
+            if self._format_change_delay:
+                self._confirm(egress, deadline, afresh=True)
             raise
 
     def _believable_page(
-        self, egress: Route, query: Query, cursor: str | None, by: float
+        self, egress: Route, query: Query, cursor: str | None, deadline: float
     ) -> ArchivePage:
         try:
-            found = self._page(egress, query, cursor, by)
+            page = self._page(egress, query, cursor, deadline)
         except EmptyBody:
-            self._confirm(egress, by, afresh=query.expects_ads)
+            self._confirm(egress, deadline, afresh=query.expects_ads)
             self._on_extra(egress.name)
             try:
-                found = self._page(egress, query, cursor, by)
+                page = self._page(egress, query, cursor, deadline)
             except EmptyBody:
-                found = ArchivePage((), None, None)
-        if not says_nothing(found):
-            return found
-        self._confirm_no_ads(egress, by, afresh=query.expects_ads)
-        return found if cursor is not None else replace(found, total=TotalRange(0, 0))
+                page = ArchivePage((), None, None)
+        if not says_nothing(page):
+            return page
+        self._confirm_no_ads(egress, deadline, afresh=query.expects_ads)
+        return page if cursor is not None else replace(page, total=TotalRange(0, 0))
 
     def details(self, advertiser_id: str, creative_id: str, *, via: str | None = None) -> AdDetails:
-        """Return what the archive's own page of an ad says.
+        """Request an ad's details, such as its countries and audience.
 
-        Raises: PreviewGone if it has none; the errors that the protocol `Archive` lists.
+        Raises: PreviewGone if the archive has none; the errors listed in the `Archive` protocol.
         """
-        egress, by = self._begin(via)
-        found = self._ask(egress, details_of(advertiser_id, creative_id), by)
-        if found is None:
-            self._confirm(egress, by)
+        egress, deadline = self._begin(via)
+        details = self._send(egress, details_of(advertiser_id, creative_id), deadline)
+        if details is None:
+            self._confirm(egress, deadline)
             raise PreviewGone(_("The archive gives no details for this ad."))
-        return found
+        return details
 
     def advertiser(self, advertiser_id: str, *, via: str | None = None) -> Advertiser | None:
         """Return an advertiser, with or without ads; None if the archive does not know the ID.
 
-        It says so with `{}` or with an empty body, and `page` describes when each is believed.
-        Raises: the errors that the protocol `Archive` lists.
+        An unknown ID gives `{}` or an empty body, which are verified as in `page`.
+        Raises: the errors listed in the `Archive` protocol.
         """
-        egress, by = self._begin(via)
-        question = advertiser_of(advertiser_id)
+        egress, deadline = self._begin(via)
+        request = advertiser_of(advertiser_id)
         try:
-            return self._look_up(egress, question, by, afresh=True)
+            return self._send_verified(egress, request, deadline, afresh=True)
         except EmptyBody:
             self._on_extra(egress.name)
         try:
-            return self._ask(egress, question, by)
+            return self._send(egress, request, deadline)
         except EmptyBody:
             return None
 
     def suggestions(
         self, text: str, *, via: str | None = None, expects_some: bool = False
     ) -> Suggestions:
-        """Return the advertisers and domains whose names contain a text.
+        """Return the advertisers and domains whose names contain `text`.
 
-        With `expects_some`, an empty answer is checked however recent the last control query was.
-        Raises: the errors that the protocol `Archive` lists.
+        With `expects_some`, an empty response always triggers a new control query.
+        Raises: the errors listed in the `Archive` protocol.
         """
-        egress, by = self._begin(via)
-        found = self._look_up(egress, suggestions_for(text), by, afresh=expects_some)
-        return found or Suggestions()
+        egress, deadline = self._begin(via)
+        suggestions = self._send_verified(
+            egress, suggestions_for(text), deadline, afresh=expects_some
+        )
+        return suggestions or Suggestions()
 
-    def _look_up(
-        self, egress: Route, question: Question[Answer | None], by: float, *, afresh: bool
+    def _send_verified(
+        self, egress: Route, request: Question[Answer | None], deadline: float, *, afresh: bool
     ) -> Answer | None:
-        """Return an answer; an empty one only if the control query rules out a silent block."""
+        """Send a request, and rule out a silent block if the response is empty."""
         try:
-            found = self._ask(egress, question, by)
+            result = self._send(egress, request, deadline)
         except EmptyBody:
-            self._confirm(egress, by, afresh=afresh)
+            self._confirm(egress, deadline, afresh=afresh)
             raise
-        if found is None:
-            self._confirm(egress, by, afresh=afresh)
-        return found
+        if result is None:
+            self._confirm(egress, deadline, afresh=afresh)
+        return result
 
     def hurry(self) -> None:
-        """Note that the worker is stopping. This client's deadline is short enough as it is."""
+        """Prepare for the worker's shutdown. A no-op, since this client's timeout is short."""
 
     def close(self) -> None:
         """Close the connections."""
@@ -211,68 +220,70 @@ class ArchiveClient:
         self.close()
 
     def _begin(self, via: str | None) -> tuple[Route, float]:
-        """Return an egress, and the time of the monotonic clock at which the call must end."""
+        """Return the egress for a call, and the call's deadline on the monotonic clock."""
         egress = self._egresses[via or next(iter(self._egresses))]
-        by = time.monotonic() + self._deadline.total_seconds()
+        deadline = time.monotonic() + self._timeout.total_seconds()
         if self._is_on_trial(egress.name):
-            self._confirm(egress, by, afresh=True)
-        return egress, by
+            self._confirm(egress, deadline, afresh=True)
+        return egress, deadline
 
-    def _confirm(self, egress: Route, by: float, *, afresh: bool = False) -> None:
-        """Rule out a silent block, for which the control domain's ads in any country will do."""
+    def _confirm(self, egress: Route, deadline: float, *, afresh: bool = False) -> None:
+        """Raise if the egress is silently blocked. Ads from any country prove that it is not."""
         with suppress(ControlHasNoAds):
-            self._confirm_no_ads(egress, by, afresh=afresh)
+            self._confirm_no_ads(egress, deadline, afresh=afresh)
 
-    def _confirm_no_ads(self, egress: Route, by: float, *, afresh: bool) -> None:
+    def _confirm_no_ads(self, egress: Route, deadline: float, *, afresh: bool) -> None:
+        """Raise unless the control query finds ads. `afresh` ignores a cached success."""
+
         def search(query: Query, until: float) -> ArchivePage:
             self._on_extra(egress.name)
-            # Ads for any domain show that the archive answers, so none is left out.
+            # Any ad proves that the archive responds, so do not filter by domain.
             return self._page(egress, query, None, until, any_domain=True)
 
         if afresh:
             egress.control.forget()
         try:
-            egress.control.confirm(search, by=by, country=self.only_country)
-        except ArchiveChanged as change:
-            if self._rest_after_change is None:
+            egress.control.confirm(search, by=deadline, country=self.only_country)
+        except ArchiveChanged as error:
+            if self._format_change_delay is None:
                 raise
-            message = f"the archive's answers have changed for all domains ({change})"
-            raise ArchiveUnavailable(message, retry_after=self._rest_after_change) from change
+            message = f"the archive's answers have changed for all domains ({error})"
+            raise ArchiveUnavailable(message, retry_after=self._format_change_delay) from error
 
     def _page(
         self,
         egress: Route,
         query: Query,
         cursor: str | None,
-        by: float,
+        deadline: float,
         *,
         any_domain: bool = False,
     ) -> ArchivePage:
-        searched = None if any_domain else query
+        filter_query = None if any_domain else query
 
-        def read(body: bytes) -> ArchivePage:
-            return read_page(body, query=searched, now=self._now())
+        def parse(body: bytes) -> ArchivePage:
+            return read_page(body, query=filter_query, now=self._now())
 
-        return self._ask(egress, Question(PATH, request_body(query, cursor), read), by)
+        return self._send(egress, Question(PATH, request_body(query, cursor), parse), deadline)
 
-    def _ask(self, egress: Route, question: Question[Answer], by: float) -> Answer:
-        left = timedelta(seconds=by - time.monotonic())
-        if left <= timedelta(0):
+    def _send(self, egress: Route, request: Question[Answer], deadline: float) -> Answer:
+        timeout = timedelta(seconds=deadline - time.monotonic())
+        if timeout <= timedelta(0):
             raise ArchiveUnavailable("no time was left to ask the archive")
-        request = Request(self._address + question.path, question.form)
-        with egress.transport.exchange(request, within=left) as reply:
-            refuse(reply, now=self._now())
-            return question.read(reply.body)
+        http_request = Request(self._address + request.path, request.form)
+        with egress.transport.exchange(http_request, within=timeout) as response:
+            refuse(response, now=self._now())
+            return request.read(response.body)
 
 
 def checked_address(address: str) -> str:
-    """Return the address without a slash at its end. Raises: ConfigurationError."""
+    """Validate a base URL and return it without a trailing slash. Raises: ConfigurationError."""
     try:
         parts = urlsplit(address)
         is_valid = parts.scheme in {"http", "https"} and parts.hostname and parts.port != 0
     except ValueError:
         is_valid = False
     if not is_valid or "@" in address:
-        # Without the address itself: it may contain a password.
+        # Do not quote the URL: it may contain a password.
         raise ConfigurationError("the archive's address must be http(s)://host without a password")
     return address.rstrip("/")

@@ -1,4 +1,8 @@
-"""What an ad says and looks like, as its preview shows it."""
+"""An ad's text and picture, as extracted from its preview in the ad archive.
+
+A preview is the script, picture or web page that shows an ad. `archive.preview` parses previews
+into these types, and `ppcfetch.content` stores them.
+"""
 
 from dataclasses import dataclass
 from enum import StrEnum
@@ -10,41 +14,41 @@ from ppcfetch.domains.targets import domain_in
 
 
 class Source(StrEnum):
-    """Where the words of an ad come from."""
+    """Where an ad's text was extracted from."""
 
     SCRIPT = "script"
-    """The preview script: exactly as the advertiser wrote them."""
+    """The preview script, which has the text exactly as the advertiser wrote it."""
     PICTURE = "picture"
-    """Read from a screenshot, so letters may be wrong."""
+    """OCR of a screenshot, so characters may be wrong."""
 
 
 @dataclass(frozen=True, slots=True)
 class Words:
-    """The words of an ad; None where it has none. All are text of strangers."""
+    """The text fields of an ad, each None if absent. All are untrusted input."""
 
     headline: str | None = None
     description: str | None = None
     display_url: str | None = None
-    """The address that the ad shows, such as ``shop.example/jackets``."""
+    """The URL that the ad displays, such as ``shop.example/jackets``."""
     business: str | None = None
     call_to_action: str | None = None
     sitelinks: tuple[str, ...] = ()
     landing_url: str | None = None
     """Where the ad leads: http(s) with a public host name."""
     language: str | None = None
-    """As in HTML, such as ``pt-BR``."""
+    """An HTML language tag, such as ``pt-BR``."""
     video_id: str | None = None
-    """Of YouTube."""
+    """The ID of the ad's YouTube video."""
 
     @property
     def domain(self) -> DomainName | None:
-        """The domain that the ad itself names, which the archive has not confirmed."""
+        """The domain in the ad's display or landing URL. The archive has not confirmed it."""
         return domain_in(self.display_url, self.landing_url)
 
 
 @dataclass(frozen=True, slots=True)
 class Picture:
-    """A picture that was checked and saved again as WebP, without metadata."""
+    """A picture that was validated and re-encoded as WebP, without metadata."""
 
     body: bytes
     width: int
@@ -52,22 +56,22 @@ class Picture:
     hash: bytes
     """SHA-256 of the body."""
     look: int
-    """A difference hash of 64 bits, signed: similar pictures differ in few bits."""
+    """A signed 64-bit perceptual hash (dHash): similar pictures differ in few bits."""
 
 
 @dataclass(frozen=True, slots=True)
 class AdContent:
-    """What one preview gave. Without words and picture, the archive shows nothing for the ad."""
+    """The content of one preview. Both fields are None if there was nothing to extract."""
 
     words: Words | None = None
     picture: Picture | None = None
 
 
 class Previews(Protocol):
-    """The hosts that keep the archive's previews."""
+    """A client that downloads and parses ad previews."""
 
     def read(self, preview: Preview, *, via: str) -> AdContent:
-        """Return what a preview shows, over an egress.
+        """Download and parse a preview. `via` names the proxy or direct connection to use.
 
         Raises: PreviewGone, PreviewUnreadable, ArchiveUnavailable, ArchiveThrottled or
         ArchiveBlocked, always within the client's deadline.

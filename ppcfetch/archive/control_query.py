@@ -1,4 +1,8 @@
-"""The control query: "no ads" is believed only while the archive shows ads for another domain."""
+"""The control query, with which archive clients distinguish "no ads" from a silent block.
+
+A control query is a search for a domain that is known to have ads, such as google.com. If that
+search is empty too, an empty result for another domain cannot be trusted.
+"""
 
 import threading
 import time
@@ -14,29 +18,28 @@ from ppcfetch.errors import ArchiveBlocked, ArchiveUnavailable, ControlHasNoAds
 from ppcfetch.infrastructure.clock import Clock, SystemClock
 
 Search = Callable[[Query, float], ArchivePage]
-"""Requests the first page of a query before a time of the monotonic clock."""
+"""Requests a query's first page, given a deadline on the monotonic clock."""
 
 
 class ControlHistory(Protocol):
-    """The pairs of a control domain and a country for which ads were found. A set will do."""
+    """The (control domain, country) pairs for which ads were found. A plain set qualifies."""
 
-    def add(self, found: tuple[DomainName, str], /) -> None:
-        """Note that the domain has ads in the country."""
+    def add(self, pair: tuple[DomainName, str], /) -> None:
+        """Record that the domain has ads in the country."""
 
-    def __contains__(self, found: tuple[DomainName, str], /) -> bool:
+    def __contains__(self, pair: tuple[DomainName, str], /) -> bool:
         """Return whether the domain has had ads in the country."""
 
 
 class Control:
-    """Checks that a domain known to have ads still has some.
+    """Runs the control query, and caches a success for the duration `memory`.
 
-    The archive answers ``{}`` to a blocked client and to a request that it no longer understands.
-    A good check is remembered only briefly: until it is repeated, a new block looks like "no ads"
-    for every domain.
+    The archive returns ``{}`` to a blocked client, and for a request that it no longer understands.
+    The cache is short-lived, because until it expires a new block looks like "no ads".
 
-    A source may also answer nothing for one country alone, so the query carries an installation's
-    only country. If it has never found ads there, a query for all countries tells a block from a
-    domain that does not advertise there.
+    Results may also be empty for just one country, so an installation that is restricted to a
+    country runs the query there. If the domain has never had ads there, a second, worldwide query
+    distinguishes a block from a domain that does not advertise in that country.
     """
 
     def __init__(
@@ -49,21 +52,21 @@ class Control:
         self._clock = clock or SystemClock()
         self._domain = domain
         self._history: ControlHistory = set() if history is None else history
-        self._memory = memory.total_seconds()
-        self._good_until = 0.0
+        self._ttl_seconds = memory.total_seconds()
+        self._valid_until = 0.0
         self._lock = threading.Lock()
 
     def confirm(self, search: Search, *, by: float, country: str | None = None) -> None:
-        """Return if an empty answer can be believed; `by` is a time of the monotonic clock.
+        """Raise unless an empty result can be trusted. `by` is a deadline on the monotonic clock.
 
-        Raises: ArchiveBlocked if the control query finds nothing either. The cause can also be a
-        change of the archive, but a block rests the egress and loses no job. Errors of `search`.
-        ControlHasNoAds if the domain has ads only outside `country`.
+        Raises: ArchiveBlocked if the control query is empty too. The archive's format may have
+        changed instead, but assuming a block only delays requests and loses no job. ControlHasNoAds
+        if the domain has ads only outside `country`. Any error of `search`.
         """
         if not self._lock.acquire(timeout=max(by - time.monotonic(), 0)):
             raise ArchiveUnavailable("no time was left to check an empty answer")
         try:
-            if self._clock.monotonic() < self._good_until:
+            if self._clock.monotonic() < self._valid_until:
                 return
             domain = self._domain
             if not self._has_ads(search, by, country):
@@ -82,15 +85,15 @@ class Control:
             self._lock.release()
 
     def remember(self) -> None:
-        """Note that a search has just found ads, which is what the control query would show."""
-        self._good_until = self._clock.monotonic() + self._memory
+        """Cache a success. Any search that finds ads is as good as a control query."""
+        self._valid_until = self._clock.monotonic() + self._ttl_seconds
 
     def forget(self) -> None:
-        """Check again at the next confirmation, however recent the last one was."""
-        self._good_until = 0.0
+        """Drop the cached success, so that the next `confirm` sends the query."""
+        self._valid_until = 0.0
 
-    def _has_ads(self, search: Search, by: float, country: str | None) -> bool:
+    def _has_ads(self, search: Search, deadline: float, country: str | None) -> bool:
         try:
-            return bool(search(Query(self._domain, country), by).ads)
+            return bool(search(Query(self._domain, country), deadline).ads)
         except EmptyBody:
             return False

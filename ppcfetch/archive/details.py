@@ -1,4 +1,8 @@
-"""What the archive's own page of an ad says: where it was shown, to whom, and in which variants."""
+"""Data types for an ad's details: where it was shown, how often, to whom, and in which variants.
+
+Google's ad archive has these on a separate page for each ad. Archive clients return them as
+`AdDetails`, and `Summary` is the subset that our API and exports publish.
+"""
 
 from dataclasses import dataclass, field, replace
 from datetime import date
@@ -21,9 +25,9 @@ class Platform(StrEnum):
 
 
 class Criterion(StrEnum):
-    """What an audience can be chosen by.
+    """An audience targeting criterion, as parsed from the archive's numbered fields.
 
-    The last two may be the other way round in the archive, so show `AdDetails.audience_by`.
+    The archive may number the last two the other way round, so display `AdDetails.audience_by`.
     """
 
     DEMOGRAPHY = "demography"
@@ -34,7 +38,7 @@ class Criterion(StrEnum):
 
 
 class Targeting(StrEnum):
-    """What an audience was chosen by, in terms that hold however the archive numbers them."""
+    """How an audience was targeted. The combined value is used where the archive is ambiguous."""
 
     DEMOGRAPHY = "demographics"
     PLACES = "location"
@@ -54,18 +58,18 @@ class Impressions:
 
     @property
     def is_some(self) -> bool:
-        """Whether it excludes zero. The lowest range is also given where an ad was never shown."""
+        """Whether the range excludes zero. An ad that was never shown gets the lowest range too."""
         return bool(self.lower)
 
 
 @dataclass(frozen=True, slots=True)
 class Exposure:
-    """When and how often an ad was shown."""
+    """When and how often an ad was shown, in one country or in total."""
 
     first_day: date | None = None
     last_day: date | None = None
     impressions: Impressions | None = None
-    """Only given for Europe."""
+    """The archive publishes impressions only for Europe."""
     platforms: dict[Platform, Impressions] | None = None
     counted_from: date | None = None
     """When the count of impressions begins. Without `first_day`, the ad may be older."""
@@ -73,7 +77,7 @@ class Exposure:
     """When the archive will publish the impressions, if it has not yet."""
 
     def completed_by(self, earlier: "Exposure | None") -> "Exposure":
-        """Return it with what an earlier reading said and this one leaves out."""
+        """Return a copy whose missing values are filled in from `earlier`."""
         if earlier is None:
             return self
         return Exposure(
@@ -88,7 +92,7 @@ class Exposure:
 
 @dataclass(frozen=True, slots=True)
 class Selection:
-    """Whether an audience was chosen by including people, by excluding people, or both."""
+    """Whether a targeting criterion was used to include people, to exclude people, or both."""
 
     included: bool = False
     excluded: bool = False
@@ -96,7 +100,7 @@ class Selection:
 
 @dataclass(frozen=True, slots=True)
 class Range:
-    """Impressions for programs. `max` is None for the highest range."""
+    """A range of impression counts. `max` is None for the highest, open-ended range."""
 
     min: int
     max: int | None
@@ -104,7 +108,7 @@ class Range:
 
 @dataclass(frozen=True, slots=True)
 class CountryImpressions:
-    """Impressions in one country. Until the archive publishes them, only `due` is known."""
+    """Impressions in one country. Before publication, only the expected date, `due`, is known."""
 
     min: int | None
     max: int | None
@@ -114,7 +118,10 @@ class CountryImpressions:
 
 @dataclass(frozen=True, slots=True)
 class Summary:
-    """An ad's details for programs; None means unknown. A change of it needs a migration."""
+    """An ad's details for the API and exports; None means unknown.
+
+    Summaries are stored, so changing these fields requires a migration.
+    """
 
     topic: str | None = None
     audience_included: list[Targeting] | None = None
@@ -124,62 +131,64 @@ class Summary:
     @property
     def impressions_text(self) -> str | None:
         """The published impressions on one line, such as ``AT:0-1000 DE:2000-3000``."""
-        counted = (
+        ranges = (
             f"{code}:{count.min}-{count.max or ''}"
             for code, count in (self.impressions or {}).items()
             if count.min is not None
         )
-        return " ".join(counted) or None
+        return " ".join(ranges) or None
 
     def to_json(self) -> dict[str, Any]:
-        """Return the summary as it is stored for exports, which PostgreSQL writes by itself."""
+        """Return the JSON to store, from which PostgreSQL generates exports directly."""
         return {**msgspec.to_builtins(self), "impressions_text": self.impressions_text}
 
 
 @dataclass(frozen=True, slots=True)
 class AdDetails:
-    """All that the archive says about an ad beyond its row; None means that it says nothing."""
+    """The contents of an ad's detail page. A field is None if the archive omits it."""
 
     variants: tuple[Preview, ...] = ()
-    """Each different preview once."""
+    """The previews of the ad's variants, without duplicates."""
     countries: dict[str, Exposure] | None = None
-    """By ISO code, such as ``DE``."""
+    """Keyed by ISO country code, such as ``DE``."""
     total: Exposure | None = None
     audience: dict[Criterion, Selection] | None = None
     payer: str | None = None
-    """The name on the page. It is unproven whether that is the payer or the advertiser."""
+    """The name on the detail page. It is unconfirmed whether that is the funder or the
+    advertiser."""
     topic: str | None = None
     """Google's own label, such as Apparel."""
     lacks_country: bool = field(default=False, compare=False)
     """Whether the response had a country that could not be read. Not stored."""
     warnings: tuple[str, ...] = field(default=(), compare=False)
-    """What was repaired or left out of the response. Not stored."""
+    """What the parser repaired or dropped. Not stored."""
 
     @property
     def platforms(self) -> dict[Platform, Impressions]:
-        """The impressions on each listed platform; without a total, its most in one country."""
-        in_countries = [
-            listed
-            for shown in (self.countries or {}).values()
-            for listed in (shown.platforms or {}).items()
+        """Impressions by platform: the total if given, else the top country's lower bound."""
+        platform_counts = [
+            pair
+            for exposure in (self.countries or {}).values()
+            for pair in (exposure.platforms or {}).items()
         ]
-        at_least = {
+        # Sorted in ascending order, so that each platform ends up with its highest count.
+        lower_bounds = {
             platform: Impressions(count.lower) if count.is_some else Impressions()
-            for platform, count in sorted(in_countries, key=lambda listed: listed[1].lower or 0)
+            for platform, count in sorted(platform_counts, key=lambda pair: pair[1].lower or 0)
         }
-        return at_least | ((self.total and self.total.platforms) or {})
+        return lower_bounds | ((self.total and self.total.platforms) or {})
 
     def completed_by(self, earlier: "AdDetails") -> "AdDetails":
-        """Return them with what an earlier reading said, perhaps from a source that says more."""
-        known = earlier.countries or {}
-        now = {
-            code: shown.completed_by(known.get(code))
-            for code, shown in (self.countries or {}).items()
+        """Return a copy with gaps filled from `earlier`, which may be from a richer source."""
+        earlier_countries = earlier.countries or {}
+        updated_countries = {
+            code: exposure.completed_by(earlier_countries.get(code))
+            for code, exposure in (self.countries or {}).items()
         }
         return replace(
             self,
             variants=max(self.variants, earlier.variants, key=len),
-            countries=known | now or earlier.countries,
+            countries=earlier_countries | updated_countries or earlier.countries,
             total=self.total.completed_by(earlier.total) if self.total else earlier.total,
             audience=earlier.audience if self.audience is None else self.audience,
             payer=self.payer or earlier.payer,
@@ -187,52 +196,55 @@ class AdDetails:
         )
 
     def audience_by(self, *, excluded: bool) -> list[Targeting]:
-        """Return by what people were included, or else excluded."""
-        used = {
+        """Return the criteria used to include people or, if `excluded`, to exclude them.
+
+        If only one of customer lists and interests was used, we cannot tell which; see `Criterion`.
+        """
+        criteria = {
             criterion
-            for criterion, how in (self.audience or {}).items()
-            if (how.excluded if excluded else how.included)
+            for criterion, selection in (self.audience or {}).items()
+            if (selection.excluded if excluded else selection.included)
         }
-        uncertain = used & {Criterion.CUSTOMER_LISTS, Criterion.INTERESTS}
-        if len(uncertain) == 1:
-            return [*_targeting(used - uncertain), Targeting.CUSTOMER_LISTS_OR_INTERESTS]
-        return _targeting(used)
+        ambiguous = criteria & {Criterion.CUSTOMER_LISTS, Criterion.INTERESTS}
+        if len(ambiguous) == 1:
+            return [*_as_targeting(criteria - ambiguous), Targeting.CUSTOMER_LISTS_OR_INTERESTS]
+        return _as_targeting(criteria)
 
     @property
     def summary(self) -> Summary:
-        """What the API and exports give of the details."""
+        """The subset of the details that the API and exports publish."""
         counts = {
-            code: _count(shown)
-            for code, shown in sorted((self.countries or {}).items())
-            if shown.impressions or shown.count_due
+            code: _country_impressions(exposure)
+            for code, exposure in sorted((self.countries or {}).items())
+            if exposure.impressions or exposure.count_due
         }
-        is_known = self.audience is not None
+        has_audience = self.audience is not None
         return Summary(
             topic=self.topic,
-            audience_included=self.audience_by(excluded=False) if is_known else None,
-            audience_excluded=self.audience_by(excluded=True) if is_known else None,
+            audience_included=self.audience_by(excluded=False) if has_audience else None,
+            audience_excluded=self.audience_by(excluded=True) if has_audience else None,
             impressions=counts or None,
         )
 
     def to_json(self) -> dict[str, Any]:
-        """Return the details as they are stored."""
+        """Return the JSON to store in the database."""
         stored: dict[str, Any] = msgspec.to_builtins(self)
         del stored["lacks_country"], stored["warnings"]
         return stored
 
     @classmethod
     def from_json(cls, stored: object) -> "AdDetails":
-        """Return stored details."""
+        """Rebuild the details from the output of `to_json`."""
         return msgspec.convert(stored, cls)
 
 
-def _count(shown: Exposure) -> CountryImpressions:
-    listed = (shown.platforms or {}).items()
-    platforms = {platform: Range(one.lower or 0, one.upper) for platform, one in listed}
-    if count := shown.impressions:
+def _country_impressions(exposure: Exposure) -> CountryImpressions:
+    by_platform = (exposure.platforms or {}).items()
+    platforms = {platform: Range(span.lower or 0, span.upper) for platform, span in by_platform}
+    if count := exposure.impressions:
         return CountryImpressions(count.lower or 0, count.upper, None, platforms)
-    return CountryImpressions(None, None, shown.count_due, platforms)
+    return CountryImpressions(None, None, exposure.count_due, platforms)
 
 
-def _targeting(used: set[Criterion]) -> list[Targeting]:
-    return [Targeting[criterion.name] for criterion in Criterion if criterion in used]
+def _as_targeting(criteria: set[Criterion]) -> list[Targeting]:
+    return [Targeting[criterion.name] for criterion in Criterion if criterion in criteria]

@@ -1,4 +1,8 @@
-"""Egresses: the ways out to the archive, directly or through proxies."""
+"""Egresses, and the parser for the PPCFETCH_PROXIES setting that defines them.
+
+An egress is a network route to Google's ad archive: a proxy such as ``proxy.example:8080``, or the
+direct connection. Each egress has its own rate limit, and cools down separately after failures.
+"""
 
 import re
 from collections import Counter
@@ -13,13 +17,13 @@ DIRECT = "direct"
 """The name of the egress without a proxy."""
 
 SCHEMES = {"http": "http", "https": "https", "socks5": "socks5h", "socks5h": "socks5h"}
-"""What can be set, and what is used: a SOCKS proxy always looks up the archive's name itself."""
+"""Maps each accepted scheme to the one used. With socks5h, the proxy does the DNS resolution."""
 MAX_PROXIES = 100
 MAX_CREDENTIAL_BYTES = 255
 MAX_PORT = 65_535
 
-_HOST = re.compile(r"[a-z0-9_.-]{1,253}|[0-9a-f:.]{2,45}", re.IGNORECASE)
-_EXPECTED = (
+_HOST_PATTERN = re.compile(r"[a-z0-9_.-]{1,253}|[0-9a-f:.]{2,45}", re.IGNORECASE)
+_FORMAT_HINT = (
     "must be http://, https:// or socks5://, then host:port or user:password@host:port;"
     " write / ? # @ and , in a user name or password as %2F %3F %23 %40 and %2C"
 )
@@ -27,40 +31,40 @@ _EXPECTED = (
 
 @dataclass(frozen=True, slots=True)
 class Permit:
-    """Permission for one call to the archive over one egress."""
+    """The rate limiter's permission for one call to the archive over the named egress."""
 
     egress: str
 
 
 @dataclass(frozen=True, slots=True)
 class Proxy:
-    """A proxy."""
+    """A configured HTTP or SOCKS proxy."""
 
     name: str
-    """Its host:port, used in keys, logs and tables; later ones at the same place get #2, #3 …"""
+    """The host:port, as used in Redis keys, logs and tables. Duplicates get a suffix: #2, #3 …"""
     url: str
-    """Without credentials."""
+    """The proxy's URL without credentials."""
     credentials: tuple[bytes, bytes] | None = field(default=None, repr=False)
     """User and password."""
 
 
 @dataclass(frozen=True, slots=True)
 class EgressFacts:
-    """How an egress is doing."""
+    """The current rate-limit status of an egress, for display to operators."""
 
     name: str
     rest: timedelta
-    """How long nobody may use it."""
+    """The remaining cooldown, during which the egress must not be used."""
     trying: bool
-    """Its rest is over, and one call may find out whether it works again."""
+    """Whether the cooldown is over and one trial call may test the egress."""
     rate: float
-    """The part of the full rate that it may use at the moment."""
+    """The fraction of the full request rate that is currently allowed."""
     why: str
-    """What it was rested or slowed for; empty if all is well."""
+    """The reason for the cooldown or slowdown; empty if there is neither."""
 
     @property
     def state(self) -> str:
-        """One word for people."""
+        """A short label for the status."""
         if self.rest:
             return "resting"
         if self.trying:
@@ -69,15 +73,16 @@ class EgressFacts:
 
 
 def parse_proxies(text: str) -> tuple[Proxy, ...]:
-    """Return the proxies in a list separated by commas or spaces.
+    """Parse a list of proxy URLs separated by commas or spaces.
 
-    Raises: ValueError that names the wrong entry without repeating it.
+    Raises: ValueError, worded to follow the setting's name. It gives the invalid entry's number but
+    not its text, which may contain a password.
     """
-    words = [word for word in re.split(r"[\s,]+", text) if word]
-    if len(words) > MAX_PROXIES:
-        message = f"are {len(words)}, at most {MAX_PROXIES} are allowed"
+    entries = [entry for entry in re.split(r"[\s,]+", text) if entry]
+    if len(entries) > MAX_PROXIES:
+        message = f"are {len(entries)}, at most {MAX_PROXIES} are allowed"
         raise ValueError(message)
-    return tuple(_proxies(words))
+    return tuple(_parse_entries(entries))
 
 
 def egress_names(proxies: tuple[Proxy, ...]) -> tuple[str, ...]:
@@ -85,38 +90,40 @@ def egress_names(proxies: tuple[Proxy, ...]) -> tuple[str, ...]:
     return tuple(proxy.name for proxy in proxies) or (DIRECT,)
 
 
-def _proxies(words: list[str]) -> Iterator[Proxy]:
-    seen: Counter[str] = Counter()
-    for number, word in enumerate(words, 1):
-        parts, wrong = urlsplit(""), "its host"
-        with suppress(ValueError):  # its text may contain the password
-            parts = urlsplit(word)
-            wrong = _wrong_part(parts)
-        if wrong and "@" not in word and _ends_a_login(words[number:]):
+def _parse_entries(entries: list[str]) -> Iterator[Proxy]:
+    occurrences: Counter[str] = Counter()
+    for number, entry in enumerate(entries, 1):
+        parts, invalid_part = urlsplit(""), "its host"
+        with suppress(ValueError):  # the error message may contain the password
+            parts = urlsplit(entry)
+            invalid_part = _find_invalid_part(parts)
+        if invalid_part and "@" not in entry and _continues_credentials(entries[number:]):
             message = (
                 f"number {number}: a comma or a space cuts its user name or password in two;"
                 " write them as %2C and %20"
             )
             raise ValueError(message)
-        if wrong:
-            message = f"number {number}: {wrong} is wrong; it {_EXPECTED}"
+        if invalid_part:
+            message = f"number {number}: {invalid_part} is wrong; it {_FORMAT_HINT}"
             raise ValueError(message)
-        place = parts.netloc.rpartition("@")[2].lower()
-        seen[place] += 1
-        name = place if seen[place] == 1 else f"{place}#{seen[place]}"
-        yield Proxy(name, f"{SCHEMES[parts.scheme]}://{place}", _credentials(parts, number))
+        host_port = parts.netloc.rpartition("@")[2].lower()
+        occurrences[host_port] += 1
+        name = host_port if occurrences[host_port] == 1 else f"{host_port}#{occurrences[host_port]}"
+        yield Proxy(
+            name, f"{SCHEMES[parts.scheme]}://{host_port}", _parse_credentials(parts, number)
+        )
 
 
-def _ends_a_login(following: list[str]) -> bool:
-    """Return whether an @ comes before the next proxy begins."""
-    return any("@" in word for word in takewhile(lambda word: "://" not in word, following))
+def _continues_credentials(later_entries: list[str]) -> bool:
+    """Return whether an @ precedes the next URL, as when ``http://me:a,b@host:80`` was split."""
+    return any("@" in entry for entry in takewhile(lambda entry: "://" not in entry, later_entries))
 
 
-def _wrong_part(parts: SplitResult) -> str:
-    """Return which part of a URL is wrong, or an empty string."""
+def _find_invalid_part(parts: SplitResult) -> str:
+    """Name the invalid part of a proxy URL for an error message; empty if the URL is valid."""
     if parts.scheme not in SCHEMES:
         return "its scheme"
-    if not _HOST.fullmatch(parts.hostname or ""):
+    if not _HOST_PATTERN.fullmatch(parts.hostname or ""):
         return "its host"
     port = parts.netloc.rpartition(":")[2]
     if not re.fullmatch("[0-9]{1,5}", port) or not 0 < int(port) <= MAX_PORT:
@@ -126,11 +133,11 @@ def _wrong_part(parts: SplitResult) -> str:
     return ""
 
 
-def _credentials(parts: SplitResult, number: int) -> tuple[bytes, bytes] | None:
+def _parse_credentials(parts: SplitResult, number: int) -> tuple[bytes, bytes] | None:
     if parts.username is None:
         return None
-    pair = unquote_to_bytes(parts.username), unquote_to_bytes(parts.password or "")
-    if not pair[0] or max(map(len, pair)) > MAX_CREDENTIAL_BYTES:
+    credentials = unquote_to_bytes(parts.username), unquote_to_bytes(parts.password or "")
+    if not credentials[0] or max(map(len, credentials)) > MAX_CREDENTIAL_BYTES:
         message = f"number {number}: user and password may have {MAX_CREDENTIAL_BYTES} bytes each"
         raise ValueError(message)
-    return pair
+    return credentials

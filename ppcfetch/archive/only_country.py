@@ -1,7 +1,8 @@
-"""What people are told about an installation that reads the ads of only one country.
+"""Parsing and user-facing text for PPCFETCH_ONLY_COUNTRY, which restricts a site to one country.
 
-The archive's filter selects the ads that were ever shown in a country, but their first and last
-days remain those of all countries. So no sentence may say that an ad runs, began or stopped there.
+Throughout, `code` is that country's ISO code, or None for no restriction. The archive's filter
+selects ads that were ever shown in a country, but their first and last dates remain worldwide. So
+no sentence may claim that an ad runs, began or stopped in that country.
 """
 
 from collections.abc import Iterable
@@ -16,17 +17,17 @@ _WITH_ARTICLE = frozenset(
 
 
 def parse_only_country(typed: str) -> str | None:
-    """Return the ISO code of a typed country, or None for "all". Raises: InvalidFilter."""
+    """Parse user input into an ISO country code, or None for "all". Raises: InvalidFilter."""
     return None if means_all_countries(typed) else parse_country(typed)
 
 
 def means_all_countries(typed: str) -> bool:
-    """Return whether a typed choice of the only country is empty or "all"."""
+    """Return whether the user's input is empty or "all"."""
     return typed.strip().lower() in {"", "all", "all countries"}
 
 
 def country_phrase(code: str | None) -> str:
-    """Return a country as a sentence names it, such as "the Netherlands"; None is all countries."""
+    """Return a country's name for use in a sentence, such as "the Netherlands"."""
     if code is None:
         return _("all countries")
     name = country(code)
@@ -49,7 +50,7 @@ def no_ads_note(code: str | None) -> str:
 
 
 def why_no_look_up(code: str | None, placement: str) -> str:
-    """Return why an installation for `code` cannot search a country or platform; else nothing."""
+    """Return why the site cannot search in `placement` (a country or platform), or "" if it can."""
     if code in {None, placement} or is_platform(placement):
         return ""
     reason = _("This site reads only ads that were shown in {}, so it looks up no other country.")
@@ -57,5 +58,5 @@ def why_no_look_up(code: str | None, placement: str) -> str:
 
 
 def allowed_placements(code: str | None, placements: Iterable[str]) -> list[str]:
-    """Return those countries and platforms that an installation for `code` can look up."""
+    """Return the countries and platforms that a site restricted to `code` can search in."""
     return [placement for placement in placements if not why_no_look_up(code, placement)]

@@ -1,4 +1,7 @@
-"""The archive's order, newest last shown first, from which single rows may stray."""
+"""Checks that a page of ads is in the archive's usual order: most recently shown first.
+
+Callers rely on that order to stop paging early. A few out-of-order rows ("strays") are tolerated.
+"""
 
 from bisect import bisect_right
 from collections.abc import Iterable, Sequence
@@ -7,49 +10,49 @@ from datetime import datetime
 from ppcfetch.archive.ad import Ad
 
 MIN_ROWS = 5
-"""Among fewer, a stray row cannot be told from another order."""
+"""With fewer rows than this, a stray cannot be distinguished from a different sort order."""
 ROWS_PER_STRAY = 20
 
 
 def times_of(ads: Iterable[Ad]) -> list[datetime]:
-    """Return when the ads were last shown, without those that have no date."""
+    """Return the ads' last-shown times, skipping ads that have none."""
     return [ad.last_shown for ad in ads if ad.last_shown is not None]
 
 
 def without_strays(
     times: Sequence[datetime], ceiling: datetime | None = None
 ) -> list[datetime] | None:
-    """Return the times that are in order, or None if more than single rows break it.
+    """Return the times without strays, or None if there are too many strays (over about 1 in 20).
 
-    `ceiling` is how far back the previous page has reached.
+    `ceiling` is how far back the previous page went. Any later time counts as a stray.
     """
-    kept = [time for time in times if ceiling is None or time <= ceiling]
-    if kept != sorted(kept, reverse=True):
-        kept = _longest_descent(kept)
-    allowed = (len(times) - MIN_ROWS) // ROWS_PER_STRAY + 1
-    return kept if len(times) - len(kept) <= allowed else None
+    ordered = [time for time in times if ceiling is None or time <= ceiling]
+    if ordered != sorted(ordered, reverse=True):
+        ordered = _longest_descent(ordered)
+    max_strays = (len(times) - MIN_ROWS) // ROWS_PER_STRAY + 1
+    return ordered if len(times) - len(ordered) <= max_strays else None
 
 
 def reached(ads: Iterable[Ad]) -> datetime | None:
-    """Return how far back a page has certainly listed all ads, None if it has no dates.
+    """Return the time back to which a page has certainly listed all ads; None without dates.
 
-    Only the next page can tell whether the last row is a stray, so that row does not count.
+    The last row is ignored, because only the next page can reveal whether it is a stray.
     """
     times = times_of(ads)
-    kept = without_strays(times)
-    return kept[-2] if kept and len(times) >= MIN_ROWS else min(times, default=None)
+    ordered = without_strays(times)
+    return ordered[-2] if ordered and len(times) >= MIN_ROWS else min(times, default=None)
 
 
 def _longest_descent(times: Sequence[datetime]) -> list[datetime]:
-    """Return the longest subsequence that never rises, by patience sorting from the end."""
+    """Return the longest non-increasing subsequence, by patience sorting from the end."""
     piles: list[int] = []
-    following: dict[int, int] = {}
+    successors: dict[int, int] = {}
     for index in reversed(range(len(times))):
         pile = bisect_right(piles, times[index], key=times.__getitem__)
         if pile:
-            following[index] = piles[pile - 1]
+            successors[index] = piles[pile - 1]
         piles[pile : pile + 1] = [index]
     path = [piles[-1]]
-    while path[-1] in following:
-        path.append(following[path[-1]])
+    while path[-1] in successors:
+        path.append(successors[path[-1]])
     return [times[index] for index in path]

@@ -1,4 +1,12 @@
-"""How fast the archive is read at the moment, and when work continues: for pages and alarms."""
+"""Reports how fast requests may currently be sent to the ad archive, for web pages and alarms.
+
+A *lane* is a kind of request with its own rate limit, such as searches or pictures. Its *pace* is
+the rate currently allowed, and any wait before requests resume. The pace depends on:
+
+- the limits that workers store when they start, including a daily budget of requests;
+- cooldowns of egresses (proxies, or the direct connection) that the archive has blocked;
+- the quota left in our plan, if searches go through a paid provider such as SerpApi.
+"""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
@@ -18,32 +26,32 @@ from ppcfetch.pool import Pool
 from ppcfetch.words import _, moment
 
 NOT_ITS_TURN = "the archive may be asked again in"
-"""How the error of a job begins that our own rate limit has postponed."""
+"""The prefix of a job's error message when our own rate limit has postponed the job."""
 
 ORDINARY_SEARCHES = 20
-"""What a look-up may use of a provider's plan without anybody's agreement, by default."""
+"""The default number of paid searches that a job may use without a user's consent."""
 
-_NOTE = text("""
+_UPSERT_LIMITS = text("""
 INSERT INTO facts (name, value) VALUES ('pace', :plan)
 ON CONFLICT (name) DO UPDATE SET value = excluded.value
 """)
-_PLAN = text("SELECT value FROM facts WHERE name = 'pace'")
-_PACE = text("""
+_SELECT_LIMITS = text("SELECT value FROM facts WHERE name = 'pace'")
+_SELECT_LIMITS_AND_OUTAGE = text("""
 SELECT value, clock_timestamp() AS now,
     (SELECT cause FROM outages WHERE lane = :lane AND expires_at > now()) AS outage
 FROM facts WHERE name = 'pace'
 """)
 
-_SMALLEST_PLAN = 50
-"""Searches an hour, assumed if a provider does not say."""
+_DEFAULT_SEARCHES_PER_HOUR = 50
+"""The hourly limit to assume if a provider does not report one."""
 _MAX_BURST = 100
-_KEPT_FOR_LOOK_UPS = 0.4
-"""The part of a provider's burst that background work leaves."""
-_ADVICE = {Hold.KEY: Advice.KEY, Hold.USED_UP: Advice.USED_UP, Hold.HOURLY: Advice.HOURLY}
+_INTERACTIVE_RESERVE = 0.4
+"""The fraction of a provider's burst that background jobs leave for interactive jobs."""
+_ADVICE_BY_HOLD = {Hold.KEY: Advice.KEY, Hold.USED_UP: Advice.USED_UP, Hold.HOURLY: Advice.HOURLY}
 
 
 class Lane(StrEnum):
-    """A kind of request with a host, and so a rate, of its own."""
+    """A kind of request that has its own host, and therefore its own rate limit."""
 
     SEARCHES = "searches"
     PICTURES = "pictures"
@@ -51,7 +59,7 @@ class Lane(StrEnum):
 
     @property
     def is_preview(self) -> bool:
-        """Whether it reads what ads say, and not which there are."""
+        """Whether the lane downloads the content of ads, rather than searching for ads."""
         return self is not Lane.SEARCHES
 
 
@@ -61,29 +69,29 @@ class Plan:
 
     egresses: tuple[str, ...]
     rates: Mapping[Lane, float | None]
-    """Requests a second over each egress; None for no limit."""
+    """Requests per second for each egress; None for no limit."""
     per_day: int | None = None
-    """The budget for requests of all kinds together."""
+    """The daily budget of requests, shared by all lanes."""
     first_rest: timedelta | None = None
-    """After a block; None if blocks only cause the short backoff of other failures."""
+    """The first cooldown after a block; None to use only the short backoff of other failures."""
     interactive_pages: int = 20
-    """How long a look-up comes before background work."""
+    """The number of pages for which an interactive job has priority over background jobs."""
     bulk_pages: int = 200
-    """After as many, a bulk job goes behind the others of its requester."""
+    """After this many pages, a background job is requeued behind its requester's other jobs."""
     reserve: float = 0.0
-    """The searches that background work leaves in each bucket."""
+    """The number of searches that background jobs leave in each egress's token bucket."""
     is_billed: bool = False
-    """Whether searches go to a provider. Previews then count against no budget."""
+    """Whether searches go to a provider. If so, previews are exempt from the daily budget."""
     burst: float | None = None
-    """How many searches each bucket of a provider holds."""
+    """The capacity of each token bucket, in searches, when a provider is used."""
     ordinary_searches: int = ORDINARY_SEARCHES
 
     def within(self, quota: Quota) -> "Plan":
-        """Return the limits under a provider's plan, whose hourly limit all egresses share.
+        """Return these limits adjusted to a provider's hourly limit, which all egresses share.
 
-        A burst and the hour after it stay within that limit, wherever the provider's hour begins.
+        A full burst plus an hour at the steady rate fits the limit, whenever the hour begins.
         """
-        per_hour = (quota.per_hour or _SMALLEST_PLAN) / len(self.egresses)
+        per_hour = (quota.per_hour or _DEFAULT_SEARCHES_PER_HOUR) / len(self.egresses)
         burst = min(per_hour / 2, _MAX_BURST)
         rate = min((per_hour - burst) / 3600, self.rates.get(Lane.SEARCHES) or inf)
         burst = max(burst, 2)
@@ -91,99 +99,110 @@ class Plan:
             self,
             rates={**self.rates, Lane.SEARCHES: rate},
             burst=burst,
-            reserve=burst * _KEPT_FOR_LOOK_UPS,
+            reserve=burst * _INTERACTIVE_RESERVE,
         )
 
     def allowance(self, lane: Lane, pool: Pool) -> int | None:
-        """Return at how many requests of a day this work stops, to leave some to more urgent."""
+        """Return the daily request count at which a lane stops for a pool; None for no limit.
+
+        Less urgent work stops earlier: background previews at 60% of the budget, for example.
+        """
         if self.per_day is None or (self.is_billed and lane.is_preview):
             return None
-        previews, searches = (60, 80) if pool is Pool.BULK else (90, 100)
-        return max(self.per_day * (previews if lane.is_preview else searches) // 100, 1)
+        preview_pct, search_pct = (60, 80) if pool is Pool.BULK else (90, 100)
+        return max(self.per_day * (preview_pct if lane.is_preview else search_pct) // 100, 1)
 
 
 @dataclass(frozen=True, slots=True)
 class Pace:
-    """What one kind of work can expect."""
+    """The current request rate and waiting time for one lane and worker pool."""
 
     per_second: float | None = None
-    """Over all egresses that can be used, after slowdowns; None for no limit."""
+    """The combined rate of all usable egresses, after slowdowns; None for no limit."""
     continues_at: datetime | None = None
-    """Set while no request may be sent, because of a block, the daily budget or the plan."""
+    """When requests resume, if a block, the daily budget or the provider's quota has stopped
+    them."""
     wait: timedelta = timedelta(0)
     block: str = ""
-    """How the archive refused, if that is the cause."""
+    """The error message of the block, if a block causes the wait."""
     is_slowed: bool = False
     per_day: int | None = None
     left_today: int = 0
     until_midnight: timedelta = timedelta(0)
     quota: Quota | None = None
-    """The plan, if these requests are billed by a provider."""
+    """The provider's quota, if these requests are billed."""
     hold: Hold | None = None
-    """Why the plan allows none now."""
+    """Why the quota allows no requests at the moment, if that is the case."""
     provider_would_help: bool = False
     """Whether these requests go to Google although a provider could send them."""
     outage: str = ""
-    """In sentences, why all requests fail at the moment. No time can be promised then."""
+    """A user-facing explanation, if all requests are failing. Time estimates are then
+    unreliable."""
 
     def time_for(self, requests: int) -> timedelta:
         """Return how long this many requests take from now, if no other work competes."""
-        each = timedelta(seconds=1 / self.per_second if self.per_second else 0)
-        time = self.wait + each * requests
-        later = requests - self.left_today
-        if self.per_day is None or later <= 0:
-            return time
-        days = ceil(later / self.per_day) - 1
+        interval = timedelta(seconds=1 / self.per_second if self.per_second else 0)
+        duration = self.wait + interval * requests
+        overflow = requests - self.left_today
+        if self.per_day is None or overflow <= 0:
+            return duration
+        # Requests beyond today's budget start at midnight, and continue at `per_day` a day.
+        full_days = ceil(overflow / self.per_day) - 1
         return max(
-            time, self.until_midnight + timedelta(days) + each * (later - days * self.per_day)
+            duration,
+            self.until_midnight
+            + timedelta(full_days)
+            + interval * (overflow - full_days * self.per_day),
         )
 
     @property
     def advice(self) -> Advice | None:
         """What an operator can do, if a block or the provider makes work wait."""
         if self.hold:
-            return _ADVICE.get(self.hold)
+            return _ADVICE_BY_HOLD.get(self.hold)
         return advice_for(self.block, of_previews=not self.provider_would_help)
 
     @property
     def sentence(self) -> str:
-        """Why work waits and until when, or why it is slow; else empty."""
+        """A user-facing explanation of why work is waiting or slow; empty if it is neither."""
         if self.quota and self.hold:
             return self.quota.explain(self.hold)
         if self.continues_at is None:
             slow = _("The archive is read more slowly, because it recently refused our requests.")
             return self.outage or (slow if self.is_slowed else "")
-        words = _("Today’s budget of requests for this work is used up. It continues on {}.")
+        template = _("Today’s budget of requests for this work is used up. It continues on {}.")
         if self.block:
-            words = _(
+            template = _(
                 "The archive has blocked our requests. We leave it alone and try again on {}."
             )
             if self.provider_would_help:
-                words += " " + _("The operator can wait for that, or switch to a provider.")
-        return words.format(moment(self.continues_at))
+                template += " " + _("The operator can wait for that, or switch to a provider.")
+        return template.format(moment(self.continues_at))
 
 
 def note_plan(connection: Connection, plan: Plan) -> None:
-    """Store the workers' limits, which the site need not have in its own settings."""
-    connection.execute(_NOTE, {"plan": msgspec.json.encode(plan).decode()})
+    """Store the workers' limits, so that the web process does not need the same settings."""
+    connection.execute(_UPSERT_LIMITS, {"plan": msgspec.json.encode(plan).decode()})
 
 
 def read_plan(connection: Connection) -> Plan | None:
-    """Return the workers' limits, None before any has started."""
-    stored: str | None = connection.scalar(_PLAN)
-    return None if stored is None else _with_quota(connection, stored)[0]
+    """Return the workers' limits, or None if no worker has started yet."""
+    encoded: str | None = connection.scalar(_SELECT_LIMITS)
+    return None if encoded is None else _load_limits_and_quota(connection, encoded)[0]
 
 
 def read_ordinary_searches(connection: Connection) -> int:
-    """Return how many searches the workers allow a job that nobody has agreed to."""
-    stored: str | None = connection.scalar(_PLAN)
-    return msgspec.json.decode(stored, type=Plan).ordinary_searches if stored else ORDINARY_SEARCHES
+    """Return how many paid searches the workers allow a job without a user's consent."""
+    encoded: str | None = connection.scalar(_SELECT_LIMITS)
+    return (
+        msgspec.json.decode(encoded, type=Plan).ordinary_searches if encoded else ORDINARY_SEARCHES
+    )
 
 
-def _with_quota(connection: Connection, stored: str) -> tuple[Plan, Quota | None]:
-    plan = msgspec.json.decode(stored, type=Plan)
-    quota = read_quota(connection) if plan.is_billed else None
-    return plan.within(quota) if quota else plan, quota
+def _load_limits_and_quota(connection: Connection, encoded: str) -> tuple[Plan, Quota | None]:
+    limits = msgspec.json.decode(encoded, type=Plan)
+    quota = read_quota(connection) if limits.is_billed else None
+    return limits.within(quota) if quota else limits, quota
 
 
 def read_pace(
@@ -193,39 +212,40 @@ def read_pace(
     *,
     is_automatic: bool = False,
 ) -> Pace:
-    """Return the pace of a kind of request in a pool; no limit before any worker has started.
+    """Return a lane's pace for a worker pool. It is unlimited until a worker has started.
 
-    Automatic work is that of watches, lists and alerts, which get only a share of a plan.
+    Set `is_automatic` for scheduled work (watches, lists, alerts), which gets only part of a quota.
     """
-    row = connection.execute(_PACE, {"lane": lane}).one_or_none()
+    row = connection.execute(_SELECT_LIMITS_AND_OUTAGE, {"lane": lane}).one_or_none()
     if row is None:
         return Pace()
-    (plan, quota), now = _with_quota(connection, row.value), row.now
+    (limits, quota), now = _load_limits_and_quota(connection, row.value), row.now
     quota = None if lane.is_preview else quota
-    blocked = (
-        read_standings(connection, now, of_previews=lane.is_preview) if plan.first_rest else {}
+    blocks = (
+        read_standings(connection, now, of_previews=lane.is_preview) if limits.first_rest else {}
     )
-    standings = [blocked.get(egress, Standing()) for egress in plan.egresses]
-    first = min(standings, key=lambda one: one.rest)
-    factors = sum(one.factor for one in standings if one.rest == first.rest)
-    rate, allowance = plan.rates.get(lane), plan.allowance(lane, pool)
-    left = max(allowance - requests_today(connection, now), 0) if allowance else 0
+    statuses = [blocks.get(egress, Standing()) for egress in limits.egresses]
+    # Only the egresses that are available soonest contribute to the rate.
+    soonest = min(statuses, key=lambda status: status.rest)
+    total_factor = sum(status.factor for status in statuses if status.rest == soonest.rest)
+    rate, daily_limit = limits.rates.get(lane), limits.allowance(lane, pool)
+    left_today = max(daily_limit - requests_today(connection, now), 0) if daily_limit else 0
     until_midnight = next_midnight(now) - now
-    wait = max(first.rest, until_midnight) if allowance and not left else first.rest
+    wait = max(soonest.rest, until_midnight) if daily_limit and not left_today else soonest.rest
     hold = quota.hold(is_automatic=is_automatic) if quota else None
     if quota and hold:
         wait = max(wait, quota.end_of(hold) - now)
     return Pace(
-        per_second=rate and rate * factors,
+        per_second=rate and rate * total_factor,
         continues_at=now + wait if wait else None,
         wait=wait,
-        block=first.reason if first.rest else "",
-        is_slowed=factors < len(standings),
-        per_day=allowance,
-        left_today=left,
+        block=soonest.reason if soonest.rest else "",
+        is_slowed=total_factor < len(statuses),
+        per_day=daily_limit,
+        left_today=left_today,
         until_midnight=until_midnight,
         quota=quota,
         hold=hold,
-        provider_would_help=not (lane.is_preview or plan.is_billed),
+        provider_would_help=not (lane.is_preview or limits.is_billed),
         outage=describe_outage(row.outage),
     )

@@ -20,33 +20,35 @@ PLATFORM_NAMES: Mapping[str, str] = {
     Platform.YOUTUBE: _("YouTube"),
     Platform.SHOPPING: _("Google Shopping"),
 }
-"""The platforms that can be looked up. The archive accepts the others, and may ignore them."""
+"""The platforms that we filter by. The archive accepts the others too, but may ignore them."""
 PLATFORMS_BEGIN = start_of(date(2023, 9, 4))
-"""A search for a platform lists no ad that was last shown earlier."""
+"""A search by platform omits ads that were last shown before this time."""
 ASK_AGAIN_AFTER = timedelta(days=1)
-"""Then a person can have an ad looked up again where it had not been shown."""
+"""After this delay, a user may search again for an ad in a placement where it was not found."""
 ALL_COUNTRIES = "*"
-"""Stands for every country among the placements that an ad was looked up in."""
+"""The wildcard for every country, in the list of placements already searched for an ad."""
 COUNTRY_NAMES: Mapping[str, str] = {code: country(code) for code in sorted(REGIONS, key=country)}
-"""The countries that can be looked up, by ISO code, in the order of their names."""
-_SPACED_CODES = re.compile(r"\s*(?:[A-Za-z]{2}\b\s*)*")
-_QUOTED = 40
+"""The names of the searchable countries by ISO code, sorted by name."""
+_SPACED_CODES_PATTERN = re.compile(r"\s*(?:[A-Za-z]{2}\b\s*)*")
+_MAX_QUOTED_LENGTH = 40
 
 
 def parse_platform(typed: str) -> Platform:
-    """Return the platform with a name. Raises: InvalidFilter unless it can be looked up."""
+    """Parse a platform's name. Raises: InvalidFilter unless it is in `PLATFORM_NAMES`."""
     name = typed.strip().lower()
     if name not in PLATFORM_NAMES:
         problem = _("{} is not a platform to filter by; use search, youtube or shopping.")
-        raise InvalidFilter(problem.format(repr(typed[:_QUOTED])))
+        raise InvalidFilter(problem.format(repr(typed[:_MAX_QUOTED_LENGTH])))
     return Platform(name)
 
 
 def parse_countries(typed: str) -> tuple[str, ...]:
-    """Return the ISO codes of a text such as ``Germany, us``, each once. Raises: InvalidFilter."""
+    """Parse input such as ``Germany, us`` into unique ISO codes. Raises: InvalidFilter."""
     codes: list[str] = []
     for part in typed.split(","):
-        codes += map(parse_country, part.split() if _SPACED_CODES.fullmatch(part) else [part])
+        codes += map(
+            parse_country, part.split() if _SPACED_CODES_PATTERN.fullmatch(part) else [part]
+        )
     return tuple(dict.fromkeys(codes))
 
 
@@ -56,7 +58,7 @@ def is_platform(placement: str) -> bool:
 
 
 def is_looked_up(placement: str, looked_up: Collection[str]) -> bool:
-    """Return whether a placement is among those that an ad was looked up in."""
+    """Return whether `looked_up`, the placements already searched for an ad, covers `placement`."""
     return placement in looked_up or (ALL_COUNTRIES in looked_up and not is_platform(placement))
 
 

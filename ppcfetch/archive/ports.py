@@ -1,4 +1,7 @@
-"""The archive and its rate limit, as a walk sees them."""
+"""The protocols through which jobs use the ad archive and its rate limiter.
+
+An egress is a proxy or the direct connection; `via` is its name.
+"""
 
 from datetime import timedelta
 from typing import Protocol
@@ -13,10 +16,10 @@ class Archive(Protocol):
     """The public ad archive."""
 
     def page(self, query: Query, cursor: str | None, *, via: str) -> ArchivePage:
-        """Request one page of a search over an egress; cursor None is the first page.
+        """Request one page of search results; the first page if `cursor` is None.
 
-        A page without ads and cursor says that nothing is left. After a cursor this can be true,
-        because ads that were shown again have moved to the top, or a mistake of the archive.
+        A page with neither ads nor a cursor means that no ads remain. After a cursor, that may be a
+        mistake of the archive, or true because ads that were shown again have moved to the top.
 
         Raises: ArchiveUnavailable, ArchiveThrottled, ArchiveBlocked, ArchiveRejected or
         ArchiveChanged, always within the client's deadline.
@@ -29,23 +32,23 @@ class Archive(Protocol):
 
 
 class RateLimiter(Protocol):
-    """How often each egress may call the archive and when it must rest, shared by all workers."""
+    """Enforces each egress's request rate and cooldowns across all workers."""
 
     def acquire(self, pool: Pool) -> Permit | timedelta:
         """Count a call and return its permit, or return how long to wait."""
         ...
 
     def succeeded(self, permit: Permit) -> None:
-        """Report an answered call: the rate recovers slowly and the breaker closes."""
+        """Report a successful call: the rate recovers slowly and the circuit breaker closes."""
         ...
 
     def failed(self, permit: Permit, error: Retryable) -> timedelta | None:
         """Report a failed call; return None if its egress can still be used.
 
-        Otherwise the egress rests. Return the time until any egress is free, zero if one is.
+        Otherwise the egress cools down. Return the time until any egress is free, possibly zero.
         """
         ...
 
     def suspect(self, permit: Permit, error: ArchiveUnreadable) -> None:
-        """Rest the egress of an unreadable answer, if there is another one to use."""
+        """Cool down an egress that gave an unparsable response, unless it is the only egress."""
         ...

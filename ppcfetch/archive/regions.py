@@ -1,6 +1,7 @@
-"""Countries as the archive numbers them: 2000 plus the number in ISO 3166.
+"""Converts between country names, ISO codes and the ad archive's region numbers.
 
-Source: recorded answers, and a public list.
+A region number is 2000 plus the ISO 3166 numeric code: Germany (276) is 2276. This is known from
+recorded responses and a public list.
 """
 
 import re
@@ -13,13 +14,13 @@ from ppcfetch.text.folding import fold
 from ppcfetch.words import _, country
 
 _OFFSET = 2000
-_CHANGED = {"DE": 276, "ET": 231, "FR": 250, "SD": 736, "YE": 887}
-"""Countries that had other numbers before."""
+_RENUMBERED = {"DE": 276, "ET": 231, "FR": 250, "SD": 736, "YE": 887}
+"""The ISO number to use for each country that has had several."""
 _EXCEPTIONS = {"XK": 2900}
-_ALSO = {2729: "SD", 20_340: "IM"}
-"""Numbers in a public list; recorded answers use others."""
-_NO_COUNTRY = re.compile("AA|EU|ZZ|Q[M-Z]|X.")
-"""Codes that ISO leaves to everybody's own use."""
+_ALTERNATIVE_NUMBERS = {2729: "SD", 20_340: "IM"}
+"""These numbers appear in the public list, although recorded responses use others."""
+_RESERVED_PATTERN = re.compile("AA|EU|ZZ|Q[M-Z]|X.")
+"""Matches ISO codes that are reserved or for private use."""
 _OTHER_NAMES = {
     "AE": ("UAE", "Emirates"),
     "BA": ("Bosnia",),
@@ -44,24 +45,26 @@ _OTHER_NAMES = {
     "US": ("United States of America",),
 }
 """Common names beside those that the site shows."""
-_PLACEHOLDER = re.compile(r"\W*(?:\w\s*[/\\]\s*\w|n[\W_]+a|[#<]na)\W*", re.IGNORECASE)
-"""Stands for a missing value, like n/a, n.a. or s/o, but would be a code without punctuation."""
-_QUOTED = 40
+_PLACEHOLDER_PATTERN = re.compile(r"\W*(?:\w\s*[/\\]\s*\w|n[\W_]+a|[#<]na)\W*", re.IGNORECASE)
+"""Matches "no value" markers such as n/a or s/o, which would otherwise parse as NA or SO."""
+_MAX_QUOTED_LENGTH = 40
 
 
-def _read_numbers() -> dict[str, int]:
+def _build_region_numbers() -> dict[str, int]:
     aliases = get_global("territory_aliases")
     numbers = {
         codes[0]: int(alias)
         for alias, codes in aliases.items()
-        if alias.isdigit() and len(codes) == 1 and not _NO_COUNTRY.fullmatch(codes[0])
+        if alias.isdigit() and len(codes) == 1 and not _RESERVED_PATTERN.fullmatch(codes[0])
     }
-    return {code: _OFFSET + number for code, number in (numbers | _CHANGED).items()} | _EXCEPTIONS
+    return {
+        code: _OFFSET + number for code, number in (numbers | _RENUMBERED).items()
+    } | _EXCEPTIONS
 
 
-REGIONS = _read_numbers()
+REGIONS = _build_region_numbers()
 """The archive's number of each country, by ISO code."""
-COUNTRIES = {region: code for code, region in REGIONS.items()} | _ALSO
+COUNTRIES = {region: code for code, region in REGIONS.items()} | _ALTERNATIVE_NUMBERS
 """The ISO code of each country, by the archive's number."""
 
 
@@ -70,15 +73,17 @@ def parse_country(typed: str) -> str:
 
     Case, accents and punctuation do not matter. Raises: InvalidFilter, which quotes the text.
     """
-    if (code := _codes_by_name().get(_name_key(typed))) and not _PLACEHOLDER.fullmatch(typed):
+    if (code := _codes_by_name().get(_name_key(typed))) and not _PLACEHOLDER_PATTERN.fullmatch(
+        typed
+    ):
         return code
     problem = _("{} is not a country; use names or ISO codes, such as Germany, US or GB.")
-    raise InvalidFilter(problem.format(repr(typed.strip()[:_QUOTED])))
+    raise InvalidFilter(problem.format(repr(typed.strip()[:_MAX_QUOTED_LENGTH])))
 
 
 @cache
 def _codes_by_name() -> dict[str, str]:
-    three_letters = {
+    alpha3_codes = {
         alias: codes[0]
         for alias, codes in get_global("territory_aliases").items()
         if re.fullmatch("[A-Z]{3}", alias) and len(codes) == 1 and codes[0] in REGIONS
@@ -88,9 +93,9 @@ def _codes_by_name() -> dict[str, str]:
         for code in REGIONS
         for name in (code, country(code), *_OTHER_NAMES.get(code, ()))
     }
-    return {_name_key(name): code for name, code in (three_letters | names).items()}
+    return {_name_key(name): code for name, code in (alpha3_codes | names).items()}
 
 
 def _name_key(name: str) -> str:
-    words = fold(name.replace("&", " and ")).removeprefix("the ")
-    return words.replace("saint ", "st ").replace(" ", "")
+    normalised = fold(name.replace("&", " and ")).removeprefix("the ")
+    return normalised.replace("saint ", "st ").replace(" ", "")

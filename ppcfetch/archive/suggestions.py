@@ -1,9 +1,9 @@
-"""What the archive suggests for a name."""
+"""The results of searching the ad archive for advertisers and domains by name."""
 
 from dataclasses import dataclass
 
 LIMIT = 200
-"""How many advertisers, and how many domains, are requested. The archive has given 174."""
+"""How many advertisers, and how many domains, are requested. The archive has returned 174."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -24,4 +24,4 @@ class Suggestions:
     advertisers: tuple[SuggestedAdvertiser, ...] = ()
     domains: tuple[str, ...] = ()
     truncated: bool = False
-    """A list reached the limit. The archive lists short names first, so long ones are missing."""
+    """Whether a list reached the limit. Short names come first, so long ones are then missing."""

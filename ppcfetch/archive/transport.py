@@ -1,4 +1,8 @@
-"""HTTP to the archive, directly or through a proxy, with one deadline for a whole exchange."""
+"""The HTTP layer beneath the clients for Google's ad archive and for paid providers.
+
+It pools connections, enforces timeouts and size limits, decompresses bodies, and strips API keys
+from responses.
+"""
 
 import json
 import zlib
@@ -16,7 +20,7 @@ from ppcfetch.errors import ArchiveUnavailable, ArchiveUnreached, ArchiveUnreada
 from ppcfetch.infrastructure import http
 
 MAX_BODY_BYTES = 8 * 1024 * 1024
-"""Before and after decompression; a page of a hundred ads has about fifty thousand."""
+"""The default size limit for a response body. A page of 100 ads has about 50 KB."""
 
 HEADERS = ["accept: */*", "accept-encoding: gzip", "user-agent: ppcfetch"]
 FORM_HEADERS = [
@@ -26,25 +30,28 @@ FORM_HEADERS = [
     "user-agent: ppcfetch",
     "x-same-domain: 1",
 ]
-_READ = frozenset({HTTPStatus.OK, HTTPStatus.BAD_REQUEST, HTTPStatus.INTERNAL_SERVER_ERROR})
+_STATUSES_WITH_BODY = frozenset(
+    {HTTPStatus.OK, HTTPStatus.BAD_REQUEST, HTTPStatus.INTERNAL_SERVER_ERROR}
+)
 _MIN_SECRET_LENGTH = 8
-"""A shorter key is no real one, and could be a part of any word or number of a response."""
-_GZIP = 31  # zlib's number for: gzip with its header, largest window
+"""Shorter keys are not redacted: they cannot be real, and could match ordinary response text."""
+_GZIP_WBITS = 31  # zlib's number for: gzip with its header, largest window
 
 
 @dataclass(frozen=True, slots=True)
 class Request:
-    """What is requested; without a form, a file."""
+    """An HTTP request: a POST if it has a `form`, otherwise a GET."""
 
     url: str = field(repr=False)
     form: bytes | None = None
     max_bytes: int = MAX_BODY_BYTES
-    """Of the body, before and after decompression."""
+    """The size limit for the response body, both before and after decompression."""
     headers: Mapping[str, str] = field(default_factory=dict, repr=False, hash=False)
     secret: str | None = field(default=None, repr=False)
-    """A provider's key in the URL or headers. The reply has it nowhere, and any status's body."""
+    """The provider's API key, if the URL or headers contain one. It is redacted from the
+    response."""
     is_abandoned: Callable[[], bool] | None = None
-    """Is asked while the response is awaited; if it says so, the exchange fails at once."""
+    """Polled while waiting for the response. If it returns True, the request fails immediately."""
 
     @property
     def host(self) -> str:
@@ -54,7 +61,7 @@ class Request:
 
 @dataclass(frozen=True, slots=True)
 class Reply:
-    """An answer: its status, its headers by lower-case name, and its decompressed body."""
+    """An HTTP response, with lower-case header names and a decompressed body."""
 
     status: int
     headers: dict[str, str] = field(default_factory=dict)
@@ -63,7 +70,7 @@ class Reply:
 
 
 class Transport:
-    """Sends requests over one egress; threads can share it.
+    """Sends requests through one proxy, or directly. Thread-safe.
 
     It sends no cookies, follows no redirects and takes no proxies from the environment.
     Connections are kept and reused.
@@ -72,54 +79,59 @@ class Transport:
     def __init__(self, proxy: Proxy | None = None, *, certificates: str = certifi.where()) -> None:
         self._proxy = proxy
         self._certificates = certificates
-        self._idle: list[http.Client] = []
-        self._idle.append(self._client())  # The first one loads libraries and certificates.
+        self._idle_clients: list[http.Client] = []
+        self._idle_clients.append(self._acquire_client())  # Loads libraries and certificates early.
 
     @contextmanager
     def exchange(self, request: Request, *, within: timedelta) -> Iterator[Reply]:
-        """Send a request and return the answer; `within` covers everything up to the last byte.
+        """Send a request and yield the response. `within` is the timeout up to the last byte.
 
-        If the caller refuses the answer by raising, the connection is closed, not reused.
+        If the `with` block raises, the connection is closed instead of being reused.
 
         Raises: ProxyFailed if the proxy did not let us through; ArchiveUnavailable if the exchange
         failed; ArchiveUnreadable for a body that is too large or in an unknown encoding.
         """
-        client = self._client()
+        client = self._acquire_client()
         try:
             yield self._exchange(client, request, within)
         except BaseException:
             client.close()
             raise
-        self._idle.append(client)
+        self._idle_clients.append(client)
 
     def close(self) -> None:
         """Close the idle connections."""
-        while self._idle:
-            self._idle.pop().close()
+        while self._idle_clients:
+            self._idle_clients.pop().close()
 
-    def _client(self) -> http.Client:
+    def _acquire_client(self) -> http.Client:
         with suppress(IndexError):
-            return self._idle.pop()
+            return self._idle_clients.pop()
         if proxy := self._proxy:
             return http.Client(proxy.url, proxy.credentials, certificates=self._certificates)
         return http.Client(certificates=self._certificates)
 
     def _exchange(self, client: http.Client, request: Request, within: timedelta) -> Reply:
-        lines = HEADERS if request.form is None else FORM_HEADERS
-        sent = dict(line.split(": ") for line in lines) | dict(request.headers)
-        read = range(1000) if request.secret else _READ
-        prepared = http.Request(request.url, sent, request.form, request.max_bytes, read=read)
+        header_lines = HEADERS if request.form is None else FORM_HEADERS
+        request_headers = dict(line.split(": ") for line in header_lines) | dict(request.headers)
+        # Providers explain their errors in the body, so read it for every status.
+        body_statuses = range(1000) if request.secret else _STATUSES_WITH_BODY
+        prepared = http.Request(
+            request.url, request_headers, request.form, request.max_bytes, read=body_statuses
+        )
         response = self._send(client, request, prepared, within)
         status, headers = response.status, response.headers
         if secret := request.secret:
-            headers = {name: _hide(secret, one.encode()).decode() for name, one in headers.items()}
+            headers = {
+                name: _redact(secret, value.encode()).decode() for name, value in headers.items()
+            }
         if self._proxy and status == HTTPStatus.PROXY_AUTHENTICATION_REQUIRED:
             raise ProxyFailed(f"the proxy refuses us with status {status}")
-        if status not in read:
+        if status not in body_statuses:
             return Reply(status, headers)
         encoding = headers.get("content-encoding", "")
         body = decompress(response.body, encoding, request.max_bytes)
-        return Reply(status, headers, _hide(secret, body) if secret else body)
+        return Reply(status, headers, _redact(secret, body) if secret else body)
 
     def _send(
         self, client: http.Client, request: Request, sent: http.Request, within: timedelta
@@ -127,22 +139,22 @@ class Transport:
         try:
             return client.send(sent, within=within, is_abandoned=request.is_abandoned)
         except http.RequestFailed as failure:
-            raise self._error_for(failure, request.host) from None
+            raise self._translate_failure(failure, request.host) from None
 
-    def _error_for(self, failure: http.RequestFailed, host: str) -> Exception:
+    def _translate_failure(self, failure: http.RequestFailed, host: str) -> Exception:
         if self._proxy and not failure.connected:
             return ProxyFailed(f"the proxy gives no connection: {failure}")
-        error = ArchiveUnavailable if failure.connected else ArchiveUnreached
+        error_class = ArchiveUnavailable if failure.connected else ArchiveUnreached
         if failure.timed_out:
-            return error(f"the archive at {host} did not answer in time")
-        return error(f"the connection to the archive at {host} failed: {failure}")
+            return error_class(f"the archive at {host} did not answer in time")
+        return error_class(f"the connection to the archive at {host} failed: {failure}")
 
 
-def _hide(secret: str, text: bytes) -> bytes:
-    """Return a text without a secret, as it is written plainly, in a URL or in JSON."""
+def _redact(secret: str, text: bytes) -> bytes:
+    """Replace the literal, URL-encoded and JSON-escaped forms of a secret with ``***``."""
     if len(secret) >= _MIN_SECRET_LENGTH:
-        for written in (secret, quote_plus(secret), json.dumps(secret)[1:-1]):
-            text = text.replace(written.encode(), b"***")
+        for variant in (secret, quote_plus(secret), json.dumps(secret)[1:-1]):
+            text = text.replace(variant.encode(), b"***")
     return text
 
 
@@ -156,7 +168,7 @@ def decompress(body: bytes, encoding: str, max_bytes: int = MAX_BODY_BYTES) -> b
         message = f'the archive answered in encoding "{encoding[:40]}", which we did not ask for'
         raise ArchiveUnreadable(message, field="content-encoding")
     if "gzip" in encoding.lower() and 0 < len(body) <= max_bytes:
-        inflater = zlib.decompressobj(_GZIP)
+        inflater = zlib.decompressobj(_GZIP_WBITS)
         try:
             body = inflater.decompress(body, max_bytes + 1)
         except zlib.error as exc:

@@ -1,7 +1,7 @@
-"""Whether the archive still answers as this release expects, found out with a few requests.
+"""Tests with a few live requests whether Google's ad archive still behaves as this release expects.
 
-Each line of `LINES` is one thing that the product relies on. What an answer looked like when this
-was written is known from recordings; `ppcfetch archive verify` says whether it is still true.
+Our parsers rely on assumptions taken from recorded responses. Each probe in `LINES`, at the end of
+this module, tests one assumption. Workers and `ppcfetch archive verify` run the probes.
 """
 
 import base64
@@ -37,60 +37,61 @@ COUNTRY = "DE"
 PLATFORM = "youtube"
 NOBODY = DomainName("ppcfetch-verifies-that-nobody-advertises.example")
 MOST = 0.75
-"""The part of the ads that must have a value: in the archive, some always lack one."""
+"""The fraction of ads that must have a field for a probe to pass. Some ads always lack it."""
 
-_TYPES = ("expected", "byte order mark", "row that is not an object", "well-formed id")
-_CURSOR = re.compile(rb"\x0a\x0a(.{10})\x12", re.DOTALL)
-_NEWEST_CURSOR = 0x3FBCFFFFFFFFFFFFFF
-_NEAR = timedelta(days=1)
+_TYPE_WARNINGS = ("expected", "byte order mark", "row that is not an object", "well-formed id")
+_CURSOR_PATTERN = re.compile(rb"\x0a\x0a(.{10})\x12", re.DOTALL)
+_CURSOR_AT_EPOCH = 0x3FBCFFFFFFFFFFFFFF
+_CURSOR_TOLERANCE = timedelta(days=1)
 
 T = TypeVar("T")
 Verdict = tuple[bool | None, str]
-"""Whether the archive answers as expected, None if that cannot be said, and what it answered."""
+"""Whether a probe passed (None if inconclusive), and a description of what it observed."""
 
 
 @dataclass(frozen=True, slots=True)
 class Check:
-    """One thing that was checked."""
+    """The result of one probe, with descriptions of the request and the response."""
 
     name: str
     asked: str
     expected: str
     found: str
     holds: bool | None
-    """None if it could not be checked."""
+    """Whether the probe passed; None if it was skipped or inconclusive."""
     breaks: str
-    """What does not work if it does not hold."""
+    """What stops working in the product if the probe fails."""
 
 
 @dataclass(slots=True)
 class Session:
-    """What the checks ask, and the first page, which most of them are about."""
+    """The clients and state that probes share, including `first`, the first page of results."""
 
     archive: ArchiveClient
     previews: PreviewClient
     domain: DomainName
-    """One with several hundred ads."""
+    """The domain to search for. It should have several hundred ads."""
     take_turn: Callable[[], str]
-    """Waits until a request is allowed, and returns its egress."""
+    """Waits until a request is allowed, and returns the egress (proxy or direct route) to use."""
     first: ArchivePage = field(default_factory=lambda: ArchivePage((), None, None))
     paced: Callable[[Lane, Callable[..., Any]], Any] | None = None
     """Sends a request within the workers' rate limits, in place of `take_turn`."""
     source: Source = GOOGLE
     refusal: NotYet | None = None
-    """What ended the verification early, such as a block. It says nothing about the answers."""
+    """The error that ended the verification early, such as a block. It does not fail a probe."""
     last_lane: Lane = Lane.SEARCHES
     """The kind of the latest request."""
     control_problem: ControlHasNoAds | None = None
-    """Why the checks left out the only country. It is no sign that the archive has changed."""
+    """Set if the probes dropped the site's country filter, because the control domain has no ads in
+    that country. This does not mean that the archive has changed."""
 
     def ask(self, lane: Lane, request: Callable[..., T], *arguments: object) -> T:
-        """Return the answer to a request, which gets its egress as `via`."""
+        """Call a client method under the rate limit, passing it the egress as `via`."""
         self.last_lane = lane
         if self.paced is None:
             return request(*arguments, via=self.take_turn())
-        answer: T = self.paced(lane, partial(request, *arguments))
-        return answer
+        result: T = self.paced(lane, partial(request, *arguments))
+        return result
 
     @property
     def ads(self) -> Sequence[Ad]:
@@ -102,46 +103,52 @@ class Session:
         return self.ask(Lane.SEARCHES, self.archive.page, query, cursor)
 
     def count(self, *kinds: str) -> int:
-        """Return how often the first page had anomalies of these kinds."""
+        """Sum the counts of the first page's warnings that contain any of these substrings."""
         counts = (warning.partition(" × ") for warning in self.first.warnings)
-        return sum(int(count) for count, _, what in counts if any(kind in what for kind in kinds))
+        return sum(int(count) for count, _, text in counts if any(kind in text for kind in kinds))
 
 
 def verify(session: Session, *, with_one_search: bool = False) -> list[Check]:
-    """Check in turn all that the source offers, or only its first page and previews from there.
+    """Run the probes that apply to the source, and return their results.
 
-    Without a first page, or once the archive refuses us, nothing more is requested.
+    `with_one_search` omits probes that need more than the first page and its previews. No further
+    requests are sent if the first page has no ads, or once the archive refuses a request.
     """
-    checks: list[Check] = []
-    refusal = ""
-    for line in LINES:
-        if not line.applies_to(session.source) or (with_one_search and line.searches):
+    results: list[Check] = []
+    skip_reason = ""
+    for probe in LINES:
+        if not probe.applies_to(session.source) or (with_one_search and probe.searches):
             continue
-        holds, found = None, refusal
-        if not refusal:
+        passed, observed = None, skip_reason
+        if not skip_reason:
             try:
-                holds, found = line.judge(session)
+                passed, observed = probe.judge(session)
             except NotYet as error:
-                session.refusal, refusal, found = error, "not checked", str(error)
+                session.refusal, skip_reason, observed = error, "not checked", str(error)
             except PpcFetchError as error:
-                holds, found = False, str(error)
-        checks.append(Check(line.name, line.asked, line.expected, found, holds, line.breaks))
+                passed, observed = False, str(error)
+        results.append(
+            Check(probe.name, probe.asked, probe.expected, observed, passed, probe.breaks)
+        )
         if not session.ads:
-            refusal = "not checked"
-    return checks
+            skip_reason = "not checked"
+    return results
 
 
 def answers_as_expected(session: Session) -> bool:
-    """Return whether one answer can be read. An archive that is silent has not changed."""
+    """Send one search; return False if the result calls for a full verification.
+
+    An unreachable archive returns True, since that is no sign of a changed format.
+    """
     try:
         return bool(session.search(Query(session.domain)).ads)
     except Permanent as error:
         return isinstance(error, ControlHasNoAds)
-    except Retryable as silent:
-        return not isinstance(silent, NotYet)
+    except Retryable as failure:
+        return not isinstance(failure, NotYet)
 
 
-def _answer(session: Session) -> Verdict:
+def _probe_first_page(session: Session) -> Verdict:
     try:
         session.first = session.search(Query(session.domain))
     except ControlHasNoAds as problem:
@@ -150,18 +157,20 @@ def _answer(session: Session) -> Verdict:
     return bool(session.ads), f"{len(session.ads)} ads"
 
 
-def _types(session: Session) -> Verdict:
-    odd = [text for text in session.first.warnings if any(kind in text for kind in _TYPES)]
-    return not odd, "; ".join(odd) or "as expected"
+def _probe_types(session: Session) -> Verdict:
+    warnings = [
+        text for text in session.first.warnings if any(kind in text for kind in _TYPE_WARNINGS)
+    ]
+    return not warnings, "; ".join(warnings) or "as expected"
 
 
-def _share(session: Session, has: Callable[[Ad], object]) -> Verdict:
-    count = sum(map(bool, map(has, session.ads)))
+def _most_ads_have(session: Session, get_value: Callable[[Ad], object]) -> Verdict:
+    count = sum(map(bool, map(get_value, session.ads)))
     return count >= MOST * len(session.ads), f"{count} of {len(session.ads)} ads"
 
 
-def _facts(session: Session) -> Verdict:
-    return _share(
+def _probe_fields(session: Session) -> Verdict:
+    return _most_ads_have(
         session,
         lambda ad: (
             ad.advertiser_name and ad.format is not AdFormat.UNKNOWN and ad.days_shown is not None
@@ -169,11 +178,12 @@ def _facts(session: Session) -> Verdict:
     )
 
 
-def _dates(session: Session) -> Verdict:
-    return _share(session, lambda ad: ad.first_shown and ad.last_shown)
+def _probe_dates(session: Session) -> Verdict:
+    return _most_ads_have(session, lambda ad: ad.first_shown and ad.last_shown)
 
 
-def _days(session: Session) -> Verdict:
+def _probe_days(session: Session) -> Verdict:
+    """Test that each ad's number of days shown fits between its first and last dates."""
     excess = [
         ad.days_shown > (archive_day(ad.last_shown) - archive_day(ad.first_shown)).days + 1
         for ad in session.ads
@@ -181,11 +191,11 @@ def _days(session: Session) -> Verdict:
     ]
     if not excess:
         return None, "the ads have no dates"
-    # A stray row has an outdated last day.
+    # Allow one exception: an out-of-order row has an outdated last day.
     return sum(excess) <= 1, f"{sum(excess)} of {len(excess)} ads have more days than fit"
 
 
-def _overlay(session: Session) -> Verdict:
+def _probe_overlay(session: Session) -> Verdict:
     urls = [ad.preview.url for ad in session.ads if "&overlay=" in (ad.preview.url or "")]
     if not urls:
         return None, "no ad has one"
@@ -193,154 +203,161 @@ def _overlay(session: Session) -> Verdict:
     return readable > 0, f"{readable} of {len(urls)} can be read"
 
 
-def _previews(session: Session) -> Verdict:
-    return _share(session, lambda ad: ad.preview.url)
+def _probe_previews(session: Session) -> Verdict:
+    return _most_ads_have(session, lambda ad: ad.preview.url)
 
 
-def _domain(session: Session) -> Verdict:
+def _probe_domain(session: Session) -> Verdict:
     foreign = session.count("row of another domain")
     return not foreign, f"{foreign} ads of other domains" if foreign else "no others"
 
 
-def _order(session: Session) -> Verdict:
-    if sum(ad.last_shown is not None for ad in session.ads) < 2:  # noqa: PLR2004 - no order of one
+def _probe_order(session: Session) -> Verdict:
+    if sum(ad.last_shown is not None for ad in session.ads) < 2:  # noqa: PLR2004 - an order needs two
         return None, "the ads have no dates"
-    wrong = session.count("row out of order")
-    is_kept = without_strays(times_of(session.ads)) is not None
-    return is_kept, f"{wrong} ads in another order" if wrong else "as expected"
+    misplaced = session.count("row out of order")
+    is_ordered = without_strays(times_of(session.ads)) is not None
+    return is_ordered, f"{misplaced} ads in another order" if misplaced else "as expected"
 
 
-def _page_size(session: Session) -> Verdict:
+def _probe_page_size(session: Session) -> Verdict:
     rows = len(session.ads) + session.count("row of another domain", "ad listed twice")
     return rows == PAGE_SIZE, f"{rows} ads"
 
 
-def _total(session: Session) -> Verdict:
+def _probe_total(session: Session) -> Verdict:
     total = session.first.total
     if total is None:
         return False, "no total"
-    found = f"{total.lower:,} to {total.upper:,}"
-    return total.upper >= len(session.ads) + bool(session.first.next_cursor), found
+    observed = f"{total.lower:,} to {total.upper:,}"
+    return total.upper >= len(session.ads) + bool(session.first.next_cursor), observed
 
 
-def _cursor(session: Session) -> Verdict:
+def _probe_cursor(session: Session) -> Verdict:
     cursor, times = session.first.next_cursor, times_of(session.ads)
     oldest = sorted(without_strays(times) or times)[:2]
     if cursor is None or not oldest:
         return None, "no cursor" if cursor is None else "the ads have no dates"
     try:
-        place = _CURSOR.match(base64.b64decode(cursor, validate=True))
+        match = _CURSOR_PATTERN.match(base64.b64decode(cursor, validate=True))
     except ValueError:
-        place = None
-    if place is None:
+        match = None
+    if match is None:
         return False, "a cursor of another kind"
-    seconds = (_NEWEST_CURSOR - int.from_bytes(place[1], "big")) / 4_000_000
+    # A cursor encodes the last ad's time, counting down by 4,000,000 per second.
+    seconds = (_CURSOR_AT_EPOCH - int.from_bytes(match[1], "big")) / 4_000_000
     # The last row may have been left out, because it was damaged or belongs to another domain.
-    is_near = any(abs(seconds - one.timestamp()) < _NEAR.total_seconds() for one in oldest)
+    is_near = any(
+        abs(seconds - time.timestamp()) < _CURSOR_TOLERANCE.total_seconds() for time in oldest
+    )
     return is_near, "as expected" if is_near else "another time"
 
 
-def _next_page(session: Session) -> Verdict:
+def _probe_next_page(session: Session) -> Verdict:
     if session.first.next_cursor is None:
         return False, "no cursor"
     page = session.search(Query(session.domain), session.first.next_cursor)
     if page.next_cursor == session.first.next_cursor:
         return False, "the same cursor again"
-    known = {ad.creative_id for ad in session.ads}
-    repeated = sum(ad.creative_id in known for ad in page.ads)
+    first_page_ids = {ad.creative_id for ad in session.ads}
+    repeated = sum(ad.creative_id in first_page_ids for ad in page.ads)
     new = len(page.ads) - repeated
     return new > repeated, f"{new} other ads, {repeated} of the same"
 
 
-def _nothing(session: Session) -> Verdict:
+def _probe_no_ads(session: Session) -> Verdict:
     page = session.search(Query(NOBODY))
-    more = ", but a cursor" if page.next_cursor else ""
-    return not page.ads and not more, f"{len(page.ads)} ads{more}"
+    cursor_note = ", but a cursor" if page.next_cursor else ""
+    return not page.ads and not cursor_note, f"{len(page.ads)} ads{cursor_note}"
 
 
-def _placement(placement: str, session: Session) -> Verdict:
+def _probe_filter(placement: str, session: Session) -> Verdict:
     if placement == COUNTRY and (session.archive.only_country or session.control_problem):
         return None, "no other country is looked up"
     page = session.search(search_in(session.domain, placement))
     if not page.ads:
         return False, "no ads"
-    is_other = {ad.creative_id for ad in page.ads} != {ad.creative_id for ad in session.ads}
-    return is_other, f"{len(page.ads)} ads" if is_other else "the same ads as without this filter"
+    differs = {ad.creative_id for ad in page.ads} != {ad.creative_id for ad in session.ads}
+    return differs, f"{len(page.ads)} ads" if differs else "the same ads as without this filter"
 
 
-def _details(session: Session) -> Verdict:
-    ad, other = session.ads[0], session.ads[-1]
+def _probe_details(session: Session) -> Verdict:
+    ad, fallback = session.ads[0], session.ads[-1]
     try:
         details = session.ask(
             Lane.SEARCHES, session.archive.details, ad.advertiser_id, ad.creative_id
         )
     except PreviewGone:  # The archive has none for some of the ads that it lists.
         details = session.ask(
-            Lane.SEARCHES, session.archive.details, other.advertiser_id, other.creative_id
+            Lane.SEARCHES, session.archive.details, fallback.advertiser_id, fallback.creative_id
         )
     countries = details.countries or {}
-    dated = sum(place.last_day is not None for place in countries.values())
-    return dated > 0, f"{len(countries)} countries, {dated} with the last day"
+    dated_count = sum(exposure.last_day is not None for exposure in countries.values())
+    return dated_count > 0, f"{len(countries)} countries, {dated_count} with the last day"
 
 
-def _by_advertiser(session: Session) -> Verdict:
+def _probe_advertiser_ads(session: Session) -> Verdict:
     page = session.search(Query(DomainName(session.ads[0].advertiser_id)))
-    others = [text for text in page.warnings if "another advertiser" in text]
-    return bool(page.ads) and not others, "; ".join([f"{len(page.ads)} ads", *others])
+    warnings = [text for text in page.warnings if "another advertiser" in text]
+    return bool(page.ads) and not warnings, "; ".join([f"{len(page.ads)} ads", *warnings])
 
 
-def _advertiser(session: Session) -> Verdict:
-    found = session.ask(Lane.SEARCHES, session.archive.advertiser, session.ads[0].advertiser_id)
-    if found is None:
+def _probe_profile(session: Session) -> Verdict:
+    profile = session.ask(Lane.SEARCHES, session.archive.advertiser, session.ads[0].advertiser_id)
+    if profile is None:
         return False, "an unknown ID"
-    if not found.name:
+    if not profile.name:
         return False, "no name"
-    return bool(found.legal_name), "both" if found.legal_name else "no legal name"
+    return bool(profile.legal_name), "both" if profile.legal_name else "no legal name"
 
 
-def _suggested_names(session: Session) -> Verdict:
+def _probe_name_search(session: Session) -> Verdict:
     ad = next((ad for ad in session.ads if ad.advertiser_name), None)
     if ad is None:
         return None, "the ads have no names"
     name = (ad.advertiser_name or "").lower()
-    found = session.ask(Lane.SEARCHES, session.archive.suggestions, name)
-    complete = sum(bool(one.name and one.country and one.ads_max) for one in found.advertisers)
-    return complete > 0, f"{len(found.advertisers)} advertisers, {complete} with both"
+    matches = session.ask(Lane.SEARCHES, session.archive.suggestions, name)
+    complete = sum(
+        bool(entry.name and entry.country and entry.ads_max) for entry in matches.advertisers
+    )
+    return complete > 0, f"{len(matches.advertisers)} advertisers, {complete} with both"
 
 
-def _suggested_domains(session: Session) -> Verdict:
+def _probe_domain_search(session: Session) -> Verdict:
     label = session.domain.name.partition(".")[0]
-    found = session.ask(Lane.SEARCHES, session.archive.suggestions, label)
-    count = sum(label in domain for domain in found.domains)
+    matches = session.ask(Lane.SEARCHES, session.archive.suggestions, label)
+    count = sum(label in domain for domain in matches.domains)
     return count > 0, f"{count} domains"
 
 
-def _script(session: Session) -> Verdict:
+def _probe_script(session: Session) -> Verdict:
     def read(preview: Preview) -> Verdict:
         ad = session.ask(Lane.SCRIPTS, session.previews.read_script, preview)
         return True, "words" if ad.words else "a picture"
 
-    return _first_left(session, PreviewKind.SCRIPT, read)
+    return _try_preview(session, PreviewKind.SCRIPT, read)
 
 
-def _picture(session: Session) -> Verdict:
+def _probe_picture(session: Session) -> Verdict:
     def read(preview: Preview) -> Verdict:
         picture = session.ask(Lane.PICTURES, session.previews.read, preview).picture
         return picture is not None, f"{picture.width} × {picture.height}" if picture else "nothing"
 
-    return _first_left(session, PreviewKind.IMAGE, read)
+    return _try_preview(session, PreviewKind.IMAGE, read)
 
 
-def _web_page(session: Session) -> Verdict:
+def _probe_web_page(session: Session) -> Verdict:
     def read(preview: Preview) -> Verdict:
         content = session.ask(Lane.PICTURES, session.previews.read, preview)
         return True, "words or a link" if content.words else "a page without words"
 
-    return _first_left(session, PreviewKind.PAGE, read)
+    return _try_preview(session, PreviewKind.PAGE, read)
 
 
-def _first_left(session: Session, kind: PreviewKind, read: Callable[[Preview], Verdict]) -> Verdict:
-    """Read the first preview of a kind, or another one if the archive no longer has it."""
+def _try_preview(
+    session: Session, kind: PreviewKind, read: Callable[[Preview], Verdict]
+) -> Verdict:
+    """Read the page's first preview of a kind, or its last if the first is gone."""
     previews = [ad.preview for ad in session.ads if ad.preview.kind is kind]
     if not previews:
         return None, "no ad has one"
@@ -351,7 +368,9 @@ def _first_left(session: Session, kind: PreviewKind, read: Callable[[Preview], V
 
 
 @dataclass(frozen=True, slots=True)
-class _Line:
+class _Probe:
+    """A probe's function, `judge`, with the descriptions to copy into its `Check`."""
+
     name: str
     asked: str
     expected: str
@@ -360,78 +379,128 @@ class _Line:
 
     @property
     def searches(self) -> bool:
-        """Whether it needs a search beyond the first page."""
-        return self.asked != _FIRST and self.judge not in {_script, _picture, _web_page}
+        """Whether the probe needs a search beyond the first page."""
+        return self.asked != _FIRST_PAGE and self.judge not in {
+            _probe_script,
+            _probe_picture,
+            _probe_web_page,
+        }
 
     def applies_to(self, source: Source) -> bool:
-        """Return whether we rely on it with this source. A provider's cursors are its own."""
-        if self.judge is _cursor:
+        """Return whether the probe is relevant to a source. Providers have their own cursors."""
+        if self.judge is _probe_cursor:
             return not source.is_billed
-        return self.judge not in _NEEDS or source.offers(_NEEDS[self.judge])
+        return self.judge not in _REQUIRED_FEATURES or source.offers(_REQUIRED_FEATURES[self.judge])
 
 
-_NEEDS: Mapping[Callable[[Session], Verdict], Feature] = {
-    _details: Feature.DETAILS,
-    _advertiser: Feature.PROFILES,
-    _suggested_names: Feature.NAME_SEARCH,
-    _suggested_domains: Feature.NAME_SEARCH,
+_REQUIRED_FEATURES: Mapping[Callable[[Session], Verdict], Feature] = {
+    _probe_details: Feature.DETAILS,
+    _probe_profile: Feature.PROFILES,
+    _probe_name_search: Feature.NAME_SEARCH,
+    _probe_domain_search: Feature.NAME_SEARCH,
 }
-_FIRST = "first page"
+_FIRST_PAGE = "first page"
 LINES = (
-    _Line("answer", _FIRST, "ads", _answer, "everything: no domain can be checked"),
-    _Line("types", _FIRST, "known types of values", _types, "values may be misread"),
-    _Line("facts", _FIRST, "advertiser, format, days", _facts, "ads are shown without these"),
-    _Line("dates", _FIRST, "first and last day", _dates, "no ad is new, active or gone quiet"),
-    _Line("days", _FIRST, "days in Pacific time", _days, "dates may be a day off"),
-    _Line("overlay", _FIRST, "parts of ads in addresses", _overlay, "words take more requests"),
-    _Line("previews", _FIRST, "addresses of previews", _previews, "ads have no words or pictures"),
-    _Line("domain", _FIRST, "only ads of the domain", _domain, "fewer ads are found on each page"),
-    _Line("order", _FIRST, "last shown first", _order, "short checks miss new ads"),
-    _Line("page size", _FIRST, f"{PAGE_SIZE} ads", _page_size, "checks take longer"),
-    _Line("total", _FIRST, "at least the ads listed", _total, "progress and totals are wrong"),
-    _Line(
-        "cursor", _FIRST, "the last ad's time", _cursor, "interrupted checks may have to start over"
+    _Probe("answer", _FIRST_PAGE, "ads", _probe_first_page, "everything: no domain can be checked"),
+    _Probe("types", _FIRST_PAGE, "known types of values", _probe_types, "values may be misread"),
+    _Probe(
+        "facts",
+        _FIRST_PAGE,
+        "advertiser, format, days",
+        _probe_fields,
+        "ads are shown without these",
     ),
-    _Line("next page", "second page", "other ads", _next_page, "only the newest ads are found"),
-    _Line("nothing", "unknown domain", "no ads", _nothing, "such domains cannot be checked"),
+    _Probe(
+        "dates",
+        _FIRST_PAGE,
+        "first and last day",
+        _probe_dates,
+        "no ad is new, active or gone quiet",
+    ),
+    _Probe("days", _FIRST_PAGE, "days in Pacific time", _probe_days, "dates may be a day off"),
+    _Probe(
+        "overlay",
+        _FIRST_PAGE,
+        "parts of ads in addresses",
+        _probe_overlay,
+        "words take more requests",
+    ),
+    _Probe(
+        "previews",
+        _FIRST_PAGE,
+        "addresses of previews",
+        _probe_previews,
+        "ads have no words or pictures",
+    ),
+    _Probe(
+        "domain",
+        _FIRST_PAGE,
+        "only ads of the domain",
+        _probe_domain,
+        "fewer ads are found on each page",
+    ),
+    _Probe("order", _FIRST_PAGE, "last shown first", _probe_order, "short checks miss new ads"),
+    _Probe("page size", _FIRST_PAGE, f"{PAGE_SIZE} ads", _probe_page_size, "checks take longer"),
+    _Probe(
+        "total",
+        _FIRST_PAGE,
+        "at least the ads listed",
+        _probe_total,
+        "progress and totals are wrong",
+    ),
+    _Probe(
+        "cursor",
+        _FIRST_PAGE,
+        "the last ad's time",
+        _probe_cursor,
+        "interrupted checks may have to start over",
+    ),
+    _Probe(
+        "next page", "second page", "other ads", _probe_next_page, "only the newest ads are found"
+    ),
+    _Probe("nothing", "unknown domain", "no ads", _probe_no_ads, "such domains cannot be checked"),
     *(
-        _Line(name, f"first page, {one}", "other ads", partial(_placement, one), breaks)
-        for name, one, breaks in (
+        _Probe(name, f"first page, {value}", "other ads", partial(_probe_filter, value), breaks)
+        for name, value, breaks in (
             ("country", COUNTRY, "countries are wrong"),
             ("platform", PLATFORM, "platforms are wrong"),
         )
     ),
-    _Line("details", "an ad's page", "countries with days", _details, "ads' own pages lack them"),
-    _Line("script", "a script", "words or a picture", _script, "many ads have no words"),
-    _Line("picture", "a picture", "a picture", _picture, "text ads have no picture"),
-    _Line("iframe", "an ad that is a page", "a page", _web_page, "such ads have no landing page"),
-    _Line(
+    _Probe(
+        "details", "an ad's page", "countries with days", _probe_details, "ads' own pages lack them"
+    ),
+    _Probe("script", "a script", "words or a picture", _probe_script, "many ads have no words"),
+    _Probe("picture", "a picture", "a picture", _probe_picture, "text ads have no picture"),
+    _Probe(
+        "iframe", "an ad that is a page", "a page", _probe_web_page, "such ads have no landing page"
+    ),
+    _Probe(
         "by advertiser",
         "an advertiser's ads",
         "only its ads",
-        _by_advertiser,
+        _probe_advertiser_ads,
         "advertisers cannot be checked",
     ),
-    _Line(
+    _Probe(
         "advertiser",
         "an advertiser's ID",
         "name and legal name",
-        _advertiser,
+        _probe_profile,
         "known IDs seem unknown or unverified",
     ),
-    _Line(
+    _Probe(
         "names",
         "an advertiser's name",
         "country and size",
-        _suggested_names,
+        _probe_name_search,
         "no advertiser is found by name",
     ),
-    _Line(
+    _Probe(
         "domains",
         "a part of a domain",
         "domains that contain it",
-        _suggested_domains,
+        _probe_domain_search,
         "no domain is found by name",
     ),
 )
-"""Everything that is checked, in this order."""
+"""All probes, in the order in which they run."""

@@ -1,1 +1,1 @@
-"""What the rate limit keeps in PostgreSQL, because Redis may lose everything. Start at `blocks`."""
+"""Archive state that must survive a loss of Redis, such as blocks and quotas. Start at `blocks`."""

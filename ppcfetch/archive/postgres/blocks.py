@@ -1,4 +1,11 @@
-"""Blocks: how long an egress rests after one, and how slowly it comes back."""
+"""Stores blocks for the rate limiter, and computes the cooldown and slowdown that follow.
+
+A *block* is the ad archive's refusal, such as a captcha, to serve an egress (a proxy, or the direct
+connection). The egress cools down, then sends one trial request. If that succeeds, the block is
+lifted and the egress resumes at a reduced rate. `strikes` counts its consecutive blocks.
+
+Searches and downloads of ad previews are tracked separately; `of_previews` selects which.
+"""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -8,18 +15,20 @@ from sqlalchemy import Connection, text
 
 LONGEST_REST = timedelta(hours=12)
 TRIAL = timedelta(seconds=30)
-"""After a rest one request is sent; another only if that has had no result for this long."""
+"""If a trial request has had no result for this long, another may be sent."""
 PROBATION = timedelta(days=1)
-"""A block within this time of the last one's end doubles its rest; each such time without one
-doubles the rate."""
+"""A new block within this period after the last was lifted doubles the cooldown. Each such period
+without a block doubles the request rate, up to the full rate."""
 MAX_HALVINGS = 2
+"""Each consecutive block halves the request rate, at most this many times."""
 SEARCHES_FIRST = timedelta(minutes=5)
-"""Previews wait this much longer than blocked searches, so that one request tries for both."""
+"""Previews wait this much longer than blocked searches, so that one trial request serves both."""
 
-_READ = text("SELECT * FROM blocks")
+_SELECT_BLOCKS = text("SELECT * FROM blocks")
 
-# Requests that were under way when a rest began belong to the same block.
-_NOTE = text("""
+# Adds a strike and starts a cooldown. Does nothing during a cooldown, because requests that were
+# already in flight belong to the same block.
+_RECORD_BLOCK = text("""
 INSERT INTO blocks (egress, of_previews, strikes, rest_until, reason)
 VALUES (:egress, :of_previews, 1, now() + greatest(:first, :asked), :reason)
 ON CONFLICT (egress, of_previews) DO UPDATE SET
@@ -34,52 +43,58 @@ ON CONFLICT (egress, of_previews) DO UPDATE SET
 WHERE blocks.rest_until <= now()
 """)
 
-_TRY = text("""
+_START_TRIAL = text("""
 UPDATE blocks SET tried_at = now()
 WHERE egress = :egress AND of_previews = :of_previews AND rest_until <= now()
     AND (tried_at > now() - :trial) IS NOT TRUE
 """)
 
-_LIFT = text("""
+_LIFT_BLOCK = text("""
 UPDATE blocks SET lifted_at = now()
 WHERE egress = :egress AND of_previews = :of_previews AND tried_at IS NOT NULL AND lifted_at IS NULL
 """)
 
-_FORGET = text("DELETE FROM blocks WHERE NOT of_previews")
+_DELETE_SEARCH_BLOCKS = text("DELETE FROM blocks WHERE NOT of_previews")
 
 
 @dataclass(frozen=True, slots=True)
 class Standing:
-    """What blocks mean for an egress at this moment."""
+    """The current effect of blocks on an egress. The defaults mean "never blocked"."""
 
     rest: timedelta = timedelta(0)
+    """The remaining cooldown."""
     factor: float = 1.0
-    """The part of the full rate that it may use."""
+    """The fraction of the full request rate that the egress may use."""
     needs_trial: bool = False
-    """No request has been answered since its last block."""
+    """Whether no request has succeeded since the last block."""
     reason: str = ""
 
 
 def read_standings(
     connection: Connection, now: datetime, *, of_previews: bool
 ) -> Mapping[str, Standing]:
-    """Return the standing of every egress that was ever blocked.
+    """Return the status of every egress that was ever blocked, by egress name.
 
     Blocked searches stop previews as well. Blocked previews do not stop searches.
     """
-    rows = connection.execute(_READ).all()
-    found = {}
+    rows = connection.execute(_SELECT_BLOCKS).all()
+    statuses = {}
     for row in rows:
         if row.of_previews == of_previews:
-            good_days = max((now - (row.lifted_at or now)) // PROBATION, 0)
-            halvings = max(min(row.strikes, MAX_HALVINGS) - good_days, 0)
-            rest = max(row.rest_until - now, timedelta(0))
-            found[row.egress] = Standing(rest, 0.5**halvings, row.lifted_at is None, row.reason)
+            days_since_lifted = max((now - (row.lifted_at or now)) // PROBATION, 0)
+            halvings = max(min(row.strikes, MAX_HALVINGS) - days_since_lifted, 0)
+            cooldown = max(row.rest_until - now, timedelta(0))
+            statuses[row.egress] = Standing(
+                cooldown, 0.5**halvings, row.lifted_at is None, row.reason
+            )
     for row in rows:
-        own, rest = found.get(row.egress, Standing()), row.rest_until + SEARCHES_FIRST - now
-        if of_previews and not row.of_previews and row.lifted_at is None and rest > own.rest:
-            found[row.egress] = Standing(rest, own.factor, own.needs_trial, row.reason)
-    return found
+        status, cooldown = (
+            statuses.get(row.egress, Standing()),
+            row.rest_until + SEARCHES_FIRST - now,
+        )
+        if of_previews and not row.of_previews and row.lifted_at is None and cooldown > status.rest:
+            statuses[row.egress] = Standing(cooldown, status.factor, status.needs_trial, row.reason)
+    return statuses
 
 
 def note_block(
@@ -91,26 +106,30 @@ def note_block(
     asked: timedelta,
     reason: str,
 ) -> None:
-    """Begin a rest: `first` or twice the last one, and at least what the archive `asked` for."""
-    rules = {"first": first, "asked": asked, "longest": LONGEST_REST, "probation": PROBATION}
+    """Record a block and start the egress's cooldown.
+
+    The cooldown is `first`, doubled for each earlier strike up to `LONGEST_REST`. It is never
+    shorter than `asked`, the delay that the archive requested.
+    """
+    durations = {"first": first, "asked": asked, "longest": LONGEST_REST, "probation": PROBATION}
     connection.execute(
-        _NOTE, {"egress": egress, "of_previews": of_previews, "reason": reason, **rules}
+        _RECORD_BLOCK, {"egress": egress, "of_previews": of_previews, "reason": reason, **durations}
     )
 
 
 def claim_trial(
     connection: Connection, egress: str, *, of_previews: bool, trial: timedelta = TRIAL
 ) -> bool:
-    """Return whether the caller may send the one request that follows a rest."""
-    values = {"egress": egress, "of_previews": of_previews, "trial": trial}
-    return bool(connection.execute(_TRY, values).rowcount)
+    """Try to reserve the single trial request after a cooldown; return whether that succeeded."""
+    parameters = {"egress": egress, "of_previews": of_previews, "trial": trial}
+    return bool(connection.execute(_START_TRIAL, parameters).rowcount)
 
 
 def forget_search_blocks(connection: Connection) -> None:
-    """Forget the blocks of searches, which now go to another source."""
-    connection.execute(_FORGET)
+    """Delete all blocks of searches, after a switch to another source such as a paid provider."""
+    connection.execute(_DELETE_SEARCH_BLOCKS)
 
 
 def lift_block(connection: Connection, egress: str, *, of_previews: bool) -> None:
-    """Note that the trial was answered."""
-    connection.execute(_LIFT, {"egress": egress, "of_previews": of_previews})
+    """End a block because its trial request succeeded."""
+    connection.execute(_LIFT_BLOCK, {"egress": egress, "of_previews": of_previews})

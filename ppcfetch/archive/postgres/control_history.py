@@ -1,7 +1,8 @@
-"""Whether the control domain has had ads in the only country, for all workers and their successors.
+"""Stores whether the control domain has had ads in the country that the site is restricted to.
 
-A worker that did not know would take a source's outage for a wrong setting. It would fail one check
-after another, each for up to four searches, when it should rest.
+The control domain is searched to verify empty results; see `archive.control_query`. Without this
+shared record, a new worker would mistake an outage for a badly chosen control domain. It would fail
+one check after another, at up to four searches each, instead of cooling down.
 """
 
 from contextlib import suppress
@@ -12,29 +13,29 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import DatabaseUnavailable
 from ppcfetch.infrastructure.database.engine import translated
 
-_NOTE = text("""
+_UPSERT_PAIR = text("""
 INSERT INTO facts (name, value) VALUES ('control domain with ads', :found)
 ON CONFLICT (name) DO UPDATE SET value = excluded.value WHERE facts.value <> excluded.value
 """)
-_IS_NOTED = text("""
+_PAIR_EXISTS = text("""
 SELECT EXISTS (SELECT FROM facts WHERE name = 'control domain with ads' AND value = :found)
 """)
 
 
 class PostgresControlHistory:
-    """The protocol `ControlHistory`, with the latest pair only."""
+    """A `ControlHistory` that retains only the latest (domain, country) pair."""
 
     def __init__(self, database: Engine) -> None:
         self._database = database
 
-    def add(self, found: tuple[DomainName, str], /) -> None:
-        """Note that the domain has ads in the country. An outage must not cost the paid answer."""
-        domain, country = found
+    def add(self, pair: tuple[DomainName, str], /) -> None:
+        """Record the pair. A database outage is ignored, so as not to lose a paid response."""
+        domain, country = pair
         with suppress(DatabaseUnavailable), translated(), self._database.begin() as connection:
-            connection.execute(_NOTE, {"found": f"{domain} {country}"})
+            connection.execute(_UPSERT_PAIR, {"found": f"{domain} {country}"})
 
-    def __contains__(self, found: tuple[DomainName, str], /) -> bool:
+    def __contains__(self, pair: tuple[DomainName, str], /) -> bool:
         """Return whether the domain has had ads in the country. Raises: DatabaseUnavailable."""
-        domain, country = found
+        domain, country = pair
         with translated(), self._database.begin() as connection:
-            return bool(connection.scalar(_IS_NOTED, {"found": f"{domain} {country}"}))
+            return bool(connection.scalar(_PAIR_EXISTS, {"found": f"{domain} {country}"}))

@@ -1,15 +1,15 @@
-"""The only country whose ads a database holds. Without that fact, it holds those of all countries.
+"""Stores the country, if any, to which all of a database's ads are restricted.
 
-After a change of country, stored ads would seem to be taken down, and others to return. So the
-first check makes the choice final. A worker reads the country after it has leased a job, and nobody
-can choose while a job is leased, so no check mixes two countries.
+After a change of country, some stored ads would seem to be taken down and others to return. So the
+first check (download of a domain's ads) makes the choice final. No check mixes two countries: a
+worker reads the country after leasing a job, and the country cannot change while a job is leased.
 """
 
 from sqlalchemy import Connection, text
 
-_READ = text("SELECT value FROM facts WHERE name = 'only country'")
+_SELECT_COUNTRY = text("SELECT value FROM facts WHERE name = 'only country'")
 
-# A check that only waits has read nothing yet, and the emulator's "no ads" means nothing.
+# A queued check does not count, nor does a check that found no ads in the emulator.
 _HAS_HAD_CHECK = text("""
 SELECT EXISTS (SELECT FROM domains WHERE ads > 0)
     OR EXISTS (SELECT FROM jobs WHERE state = 'running')
@@ -19,8 +19,8 @@ SELECT EXISTS (SELECT FROM domains WHERE ads > 0)
 
 _STOP_LEASING = text("LOCK TABLE jobs IN EXCLUSIVE MODE")
 
-# Older releases would search in all countries.
-_SET = text("""
+# Also raises the oldest release allowed to use the database: older ones would search worldwide.
+_SET_COUNTRY = text("""
 WITH raised AS (
     UPDATE facts SET value = '{"version": "0.11.0", "revision": "0073"}'
     WHERE CASE WHEN name = 'oldest release' THEN CAST(value AS json) ->> 'revision' < '0073' END
@@ -29,7 +29,7 @@ INSERT INTO facts (name, value) VALUES ('only country', :country)
 ON CONFLICT (name) DO UPDATE SET value = excluded.value
 """)
 
-_UNSET = text("""
+_UNSET_COUNTRY = text("""
 WITH lowered AS (
     UPDATE facts SET value = '{"version": "0.9.0", "revision": "0068"}'
     WHERE CASE WHEN name = 'oldest release' THEN CAST(value AS json) ->> 'revision' = '0073' END
@@ -40,7 +40,7 @@ DELETE FROM facts WHERE name = 'only country'
 
 def read_only_country(connection: Connection) -> str | None:
     """Return the ISO code of the database's country; None for all countries."""
-    code: str | None = connection.scalar(_READ)
+    code: str | None = connection.scalar(_SELECT_COUNTRY)
     return code
 
 
@@ -55,17 +55,17 @@ def country_of_checks(connection: Connection, setting: str | None) -> str | None
 
 
 def choose_country(connection: Connection, code: str | None, *, replaces: bool) -> str | None:
-    """Give the database a country, or None for all, unless it is too late. Return its country.
+    """Set the country (None for all) unless it is final, and return the country now in effect.
 
-    An earlier choice of a country stays unless `replaces` is true.
+    A previously chosen country is overwritten only if `replaces` is true.
     """
 
     def may_change() -> bool:
-        stored = read_only_country(connection)
-        return stored != code and (replaces or not stored) and not is_country_final(connection)
+        current = read_only_country(connection)
+        return current != code and (replaces or not current) and not is_country_final(connection)
 
-    if may_change():  # A database in use is never locked.
+    if may_change():  # Test before locking, so that a database in use is never locked.
         connection.execute(_STOP_LEASING)
         if may_change():
-            connection.execute(_SET if code else _UNSET, {"country": code})
+            connection.execute(_SET_COUNTRY if code else _UNSET_COUNTRY, {"country": code})
     return read_only_country(connection)

@@ -1,4 +1,4 @@
-"""Hosts of previews that fail every request, as they do behind an ad blocker or a firewall."""
+"""Tracks ad preview hosts for which every request fails, as behind an ad blocker or a firewall."""
 
 from collections.abc import Sequence
 from contextlib import suppress
@@ -13,15 +13,15 @@ from ppcfetch.infrastructure.clock import Clock
 from ppcfetch.infrastructure.database.engine import translated
 
 _MIN_FAILURES = 3
-_CLEAR_EVERY_SECONDS = 2.0
-"""Another process may have counted a failure, but a write for every response would be too many."""
+_CLEAR_INTERVAL_SECONDS = 2.0
+"""Another process may add a failure at any time, but clearing on every response costs too much."""
 
-_COUNT = text("""
+_ADD_FAILURE = text("""
 INSERT INTO failing_hosts AS held (host) VALUES (:host)
 ON CONFLICT (host) DO UPDATE SET failures = held.failures + 1, last_failed_at = now()
 """)
-_CLEAR = text("DELETE FROM failing_hosts WHERE host = :host")
-_FAILING = text("""
+_CLEAR_FAILURES = text("DELETE FROM failing_hosts WHERE host = :host")
+_SELECT_FAILING_HOSTS = text("""
 SELECT host, failures, first_failed_at FROM failing_hosts
 WHERE failures >= :failures AND last_failed_at > now() - interval '30 days' ORDER BY host
 """)
@@ -29,7 +29,7 @@ WHERE failures >= :failures AND last_failed_at > now() - interval '30 days' ORDE
 
 @dataclass(frozen=True, slots=True)
 class FailingHost:
-    """A host with its failed requests since the last response."""
+    """A host, with the number of requests that have failed since its last response."""
 
     host: str
     failures: int
@@ -37,7 +37,7 @@ class FailingHost:
 
 
 class HostFailures:
-    """Counts the requests that fail in a row for each host; threads can share it."""
+    """A thread-safe counter of consecutive failed requests for each host."""
 
     def __init__(self, database: Engine, clock: Clock) -> None:
         self._database = database
@@ -47,18 +47,21 @@ class HostFailures:
     def failed(self, host: str) -> None:
         """Count a request without a usable response."""
         with suppress(DatabaseUnavailable), translated(), self._database.begin() as connection:
-            connection.execute(_COUNT, {"host": host})
+            connection.execute(_ADD_FAILURE, {"host": host})
         self._cleared_at.pop(host, None)
 
     def answered(self, host: str) -> None:
-        """Forget the failures of a host."""
+        """Reset a host's failure count after a response."""
         now = self._clock.monotonic()
-        if now - self._cleared_at.get(host, -inf) >= _CLEAR_EVERY_SECONDS:
+        if now - self._cleared_at.get(host, -inf) >= _CLEAR_INTERVAL_SECONDS:
             self._cleared_at[host] = now
             with suppress(DatabaseUnavailable), translated(), self._database.begin() as connection:
-                connection.execute(_CLEAR, {"host": host})
+                connection.execute(_CLEAR_FAILURES, {"host": host})
 
 
 def read_failing_hosts(connection: Connection) -> Sequence[FailingHost]:
     """Return the hosts whose last few requests have failed, unless none was tried for a month."""
-    return [FailingHost(*row) for row in connection.execute(_FAILING, {"failures": _MIN_FAILURES})]
+    return [
+        FailingHost(*row)
+        for row in connection.execute(_SELECT_FAILING_HOSTS, {"failures": _MIN_FAILURES})
+    ]

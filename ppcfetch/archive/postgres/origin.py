@@ -1,10 +1,13 @@
-"""Whether a database holds real or invented ads, and whether the workers' source has that kind.
+"""Stops workers from mixing real ads and the demo emulator's invented ads in one database.
 
-Checked against the other kind, all its ads would seem to be gone, and people would be told so. Both
-facts are rows of the database, so a backup carries them. A database without ads may go from
-invented to real, but not back: a forgotten setting must not fill a real site with invented ads.
-A copy that was restored for a drill is held in the same way, whatever its source.
-So is a worker that is set to another country than the database's.
+With the wrong kind of source, all stored ads would seem to be gone, and users would be notified. So
+the database records its kind of ads and the workers' source (Google, a paid provider or the
+emulator), and work is suspended while they conflict. Both are rows in the key-value table `facts`,
+so backups include them. A database without ads may switch from invented to real, but never back: a
+forgotten setting must not fill a real site with invented ads.
+
+Work is also suspended if a worker is configured for a different country than the database, or if
+the database was restored for a drill (a rehearsal of disaster recovery).
 """
 
 from dataclasses import dataclass
@@ -20,7 +23,7 @@ from ppcfetch.errors import ConfigurationError
 from ppcfetch.infrastructure.database.restored import RestoreNotice
 from ppcfetch.words import _
 
-_READ = text("""
+_SELECT_ORIGIN = text("""
 SELECT clock_timestamp() AS now,
     (SELECT value FROM facts WHERE name = 'kind of ads') AS kind,
     (SELECT value FROM facts WHERE name = 'drill') AS drill,
@@ -28,14 +31,14 @@ SELECT clock_timestamp() AS now,
     (SELECT value FROM facts WHERE name = 'source of workers') AS source
 """)
 
-# Nobody can advertise a reserved name. The emulator has no other domain but that of its control
-# query, and an advertiser's ID could be from either.
-_KINDS_STORED = text("""
+# Only the emulator has ads for the reserved `.example` domains. google.com and advertiser IDs
+# (which have no dot) are skipped, because they occur in both the emulator and the real archive.
+_INFER_KINDS = text("""
 SELECT DISTINCT CASE WHEN domain LIKE '%.example' THEN 'invented' ELSE 'real' END
 FROM domains WHERE ads > 0 AND domain LIKE '%.%' AND domain <> 'google.com'
 """)
 
-_SETTLE_KIND = text("""
+_SET_KIND_IF_MISSING = text("""
 INSERT INTO facts (name, value) VALUES ('kind of ads', :kind) ON CONFLICT (name) DO NOTHING
 """)
 
@@ -44,8 +47,8 @@ INSERT INTO facts (name, value) VALUES ('kind of ads', :kind)
 ON CONFLICT (name) DO UPDATE SET value = excluded.value
 """)
 
-# A worker is listed before it notes its source, so these include all that have the emulator.
-_NOTE_DEMO_WORKERS = text("""
+# A worker registers before it records its source, so this includes all that use the emulator.
+_RECORD_DEMO_WORKERS = text("""
 INSERT INTO facts (name, value)
 SELECT 'demo workers', CAST(coalesce(array_agg(process), '{}') AS text) FROM workers
 ON CONFLICT (name) DO UPDATE SET value = excluded.value
@@ -59,7 +62,7 @@ SELECT EXISTS (SELECT FROM ads) OR EXISTS (SELECT FROM domains WHERE ads > 0) OR
 )
 """)
 
-_NOTE_SOURCE = text("""
+_RECORD_SOURCE = text("""
 INSERT INTO facts (name, value)
 VALUES ('source of workers', json_build_object(
     'name', CAST(:name AS text), 'title', CAST(:title AS text), 'kind', CAST(:kind AS text),
@@ -75,7 +78,7 @@ _COUNTRY_ADVICE = _(
 
 
 class AdKind(StrEnum):
-    """What the ads of a database or a source are."""
+    """Whether ads come from the real archive or were invented by the emulator."""
 
     REAL = "real"
     INVENTED = "invented"
@@ -88,7 +91,7 @@ class AdKind(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class NotedSource:
-    """The source of the worker that last said which it has."""
+    """The source that a worker recorded most recently, and when."""
 
     name: str
     title: str
@@ -102,9 +105,10 @@ class Origin:
     """Where the stored ads are from, and where new ones would come from."""
 
     kind: AdKind | None = None
-    """None before the first start."""
+    """The kind of the stored ads; None before ppcfetch first starts."""
     source: NotedSource | None = None
     source_age: timedelta = timedelta(0)
+    """The time since `source` was recorded."""
     drill: RestoreNotice | None = None
     """The restore that made this database a copy for a drill."""
     only_country: str | None = None
@@ -116,22 +120,22 @@ class Origin:
 
     @property
     def problem(self) -> str:
-        """Why nothing is checked or sent, as a sentence; empty if work may go on."""
+        """A sentence that explains why work is suspended; empty if work may continue."""
         if self.drill:
             return _("This site is a copy, restored from a backup for a drill.")
         if self.kind is None or self.source is None:
             return ""
         if self.source.kind is self.kind:
-            wanted = self.source.only_country or self.only_country
-            return _country_problem(self.only_country, wanted)
+            worker_country = self.source.only_country or self.only_country
+            return _describe_country_mismatch(self.only_country, worker_country)
         if self.kind is AdKind.REAL:
             return _("This database holds real ads, but ppcfetch was started with an emulator.")
-        words = _("This database holds invented ads, but ppcfetch was started with {}.")
-        return words.format(self.source.title)
+        template = _("This database holds invented ads, but ppcfetch was started with {}.")
+        return template.format(self.source.title)
 
     @property
     def advice(self) -> str:
-        """What an operator can do about the problem, in sentences; empty without one."""
+        """What an operator can do about `problem`; empty if there is no problem."""
         if not self.problem:
             return ""
         if self.drill:
@@ -152,26 +156,26 @@ class Origin:
 
     @property
     def warning(self) -> str:
-        """The problem, its effect and the advice, for a terminal; empty without one."""
+        """The problem, its effect and the advice, for a terminal; empty if there is no problem."""
         return self.problem and f"Nothing is checked or sent. {self.problem} {self.advice}"
 
 
-def _country_problem(stored: str | None, wanted: str | None) -> str:
-    if wanted == stored:
+def _describe_country_mismatch(database_country: str | None, worker_country: str | None) -> str:
+    if worker_country == database_country:
         return ""
-    words = _("This database is for {}, but ppcfetch was started for {}.")
-    return words.format(country_phrase(stored), country_phrase(wanted))
+    template = _("This database is for {}, but ppcfetch was started for {}.")
+    return template.format(country_phrase(database_country), country_phrase(worker_country))
 
 
 def require_same_country(stored: str | None, wanted: str | None) -> None:
-    """Raise ConfigurationError, with advice, unless the database's country is the wanted one."""
-    if problem := _country_problem(stored, wanted):
+    """Raise ConfigurationError, with advice, if the stored and the requested country differ."""
+    if problem := _describe_country_mismatch(stored, wanted):
         raise ConfigurationError(f"{problem} {_COUNTRY_ADVICE}")
 
 
 def read_origin(connection: Connection) -> Origin:
     """Return the kind of the stored ads and the workers' source."""
-    row = connection.execute(_READ).one()
+    row = connection.execute(_SELECT_ORIGIN).one()
     kind = AdKind(row.kind) if row.kind else None
     drill = RestoreNotice.parse(row.drill)
     if row.source is None:
@@ -181,28 +185,31 @@ def read_origin(connection: Connection) -> Origin:
 
 
 def read_kind(connection: Connection) -> AdKind | None:
-    """Return the kind of the stored ads, inferred before the first start; None if unclear."""
+    """Return the recorded kind of ads, or else infer it from the domains; None if ambiguous."""
     if kind := read_origin(connection).kind:
         return kind
-    stored = connection.scalars(_KINDS_STORED).all()
-    return AdKind(stored[0]) if len(stored) == 1 else None
+    kinds = connection.scalars(_INFER_KINDS).all()
+    return AdKind(kinds[0]) if len(kinds) == 1 else None
 
 
 def is_demo_in_use(connection: Connection) -> bool:
-    """Return whether the database has invented ads, or a living worker that may store some."""
+    """Return whether the database has invented ads, or a running worker that may store some."""
     return read_kind(connection) is AdKind.INVENTED and bool(connection.scalar(_IS_DEMO_IN_USE))
 
 
 def note_source(connection: Connection, source: Source) -> Origin:
-    """Store the source of a start, whose kind unclear data takes, and return the result."""
+    """Record the source that a process starts with, and return the updated origin.
+
+    The database adopts the source's kind if its own kind is unknown, or if it is an unused demo.
+    """
     kind = AdKind.of(source)
-    connection.execute(_SETTLE_KIND, {"kind": str(read_kind(connection) or kind)})
+    connection.execute(_SET_KIND_IF_MISSING, {"kind": str(read_kind(connection) or kind)})
     if kind is AdKind.INVENTED:
-        connection.execute(_NOTE_DEMO_WORKERS)
+        connection.execute(_RECORD_DEMO_WORKERS)
     elif not is_demo_in_use(connection):
         set_kind(connection, kind)
     connection.execute(
-        _NOTE_SOURCE,
+        _RECORD_SOURCE,
         {
             "name": source.name,
             "title": source.title,
@@ -214,5 +221,5 @@ def note_source(connection: Connection, source: Source) -> Origin:
 
 
 def set_kind(connection: Connection, kind: AdKind) -> None:
-    """Declare what the stored ads are; none of them changes."""
+    """Label the database's ads as real or invented, without changing any ad."""
     connection.execute(_SET_KIND, {"kind": str(kind)})

@@ -1,7 +1,8 @@
-"""Outages: every egress rests after failed requests, and nobody knows for how long.
+"""Stores outages of the ad archive, so that web pages can explain why work is waiting.
 
-The circuit breakers in Redis decide when to try again. Pages read only the database, so workers
-copy the fact here. The next response ends an outage. So does a time without any attempt.
+In an outage, every egress (proxy or direct connection) of a lane (kind of request) is cooling down
+after failures. Circuit breakers in Redis decide when to retry, but pages read only PostgreSQL, so
+workers copy the state here. An outage ends at the next success, or expires if nothing is retried.
 """
 
 from datetime import timedelta
@@ -11,38 +12,40 @@ from sqlalchemy import Connection, text
 from ppcfetch.errors import ArchiveBlocked, ArchiveThrottled, ProxyFailed, Retryable
 from ppcfetch.words import _
 
-_NEXT_ATTEMPT_WITHIN = timedelta(minutes=5)
-"""After a rest, if any job still waits."""
+_EXPIRY_MARGIN = timedelta(minutes=5)
+"""If any job is waiting, a retry is expected within this time after the cooldown."""
 _CAUSES = {
     "unanswered": _("The archive cannot be reached, or gives no usable response."),
     "proxy": _("The archive cannot be reached, because our proxies fail."),
     "refused": _("The archive is refusing our requests."),
 }
-"""The error itself is not shown, since it may belong to another person's search."""
+"""Users see these texts instead of the error, which may belong to another user's search."""
 
-_NOTE = text("""
+_UPSERT_OUTAGE = text("""
 INSERT INTO outages (lane, cause, expires_at) VALUES (:lane, :cause, now() + :length)
 ON CONFLICT (lane) DO UPDATE SET cause = excluded.cause, expires_at = excluded.expires_at
 """)
-_END = text("DELETE FROM outages WHERE lane = :lane")
+_DELETE_OUTAGE = text("DELETE FROM outages WHERE lane = :lane")
 
 
 def note_outage(connection: Connection, lane: str, error: Retryable, rest: timedelta) -> None:
-    """Store that no egress of a lane can be used for the time of `rest`, because of an error."""
+    """Record that `error` has left a lane without a usable egress for the duration `rest`."""
     cause = "unanswered"
     if isinstance(error, ArchiveBlocked | ArchiveThrottled):
         cause = "proxy" if isinstance(error, ProxyFailed) else "refused"
-    connection.execute(_NOTE, {"lane": lane, "cause": cause, "length": rest + _NEXT_ATTEMPT_WITHIN})
+    connection.execute(
+        _UPSERT_OUTAGE, {"lane": lane, "cause": cause, "length": rest + _EXPIRY_MARGIN}
+    )
 
 
 def end_outage(connection: Connection, lane: str) -> None:
-    """Store that a request of a lane has had a response."""
-    connection.execute(_END, {"lane": lane})
+    """Clear a lane's outage after a successful request."""
+    connection.execute(_DELETE_OUTAGE, {"lane": lane})
 
 
 def describe_outage(cause: str | None) -> str:
-    """Return a stored cause in sentences that anybody may read; empty for None."""
+    """Describe a stored cause in text that is safe to show to any user; empty for None."""
     if cause is None:
         return ""
-    then = _("We keep trying, and continue when it answers.")
-    return f"{_CAUSES.get(cause, _CAUSES['unanswered'])} {then}"
+    outlook = _("We keep trying, and continue when it answers.")
+    return f"{_CAUSES.get(cause, _CAUSES['unanswered'])} {outlook}"

@@ -1,12 +1,13 @@
-"""The searches in a provider's plan: how many are left, and how many automatic checks may use.
+"""Tracks how many searches are left in our plan at a paid provider, such as SerpApi.
 
-The provider's account is read every few minutes, and each search in between is subtracted. A period
-begins with the first reading, and again whenever the plan renews or grows. Another key is
-another account, and starts afresh.
+A *plan* is the searches bought, say 5,000 a month, and `Quota` is its current state. Workers poll
+the provider's account every few minutes. The provider's counter lags, so they also subtract each
+search before sending it. An accounting *period* begins at the first poll, and again whenever the
+plan renews or grows. A new API key means a new account, and resets everything.
 
-The automatic share is fixed at the start of a period. Four fifths of what is left each day would
-add up to nearly everything, and leave the last days no look-ups. A search is subtracted before it
-is sent, since a provider's counter lags.
+*Automatic checks* (scheduled updates for watches, lists and brand alerts) may use only part of the
+plan. That part is fixed at the start of a period: granting 80% of the remainder every day would add
+up to nearly everything, and leave nothing for users' own look-ups in the last days.
 """
 
 from dataclasses import dataclass, fields
@@ -19,28 +20,28 @@ from sqlalchemy import Connection, text
 from ppcfetch.archive.sources.source import Account
 from ppcfetch.words import _, day, moment
 
-_AUTOMATIC_SHARE = 0.8
-"""Of the searches at the start of a period, for watches, lists and brand alerts together."""
-_RESERVE = 0.05
-"""Of the same. Automatic checks leave them, however many people have used."""
-_LOW = 0.1
-_PERIOD = timedelta(days=30)
-"""Of a plan that does not say when it renews."""
+_AUTOMATIC_FRACTION = 0.8
+"""Automatic checks together may use this fraction of a period's initial searches."""
+_RESERVE_FRACTION = 0.05
+"""Automatic checks stop when only this fraction of the initial searches is left."""
+_LOW_FRACTION = 0.1
+_DEFAULT_PERIOD = timedelta(days=30)
+"""A period lasts this long if the provider reports no renewal date."""
 _LONGEST_MONTH = timedelta(days=31)
-_HOURLY_REST = timedelta(minutes=10)
-_COUNTING_ERROR = 10
-"""Providers count approximately. Only a larger rise is a new allowance."""
+_HOURLY_LIMIT_DELAY = timedelta(minutes=10)
+_COUNT_TOLERANCE = 10
+"""Providers count approximately, so only a larger rise in searches left starts a new period."""
 
-_READ = text("SELECT *, clock_timestamp() AS now FROM quota")
+_SELECT_QUOTA = text("SELECT *, clock_timestamp() AS now FROM quota")
 
-_FORGET_OTHERS = text("""
+_DELETE_OTHER_ACCOUNT = text("""
 DELETE FROM quota WHERE source IS DISTINCT FROM CAST(:source AS text) OR key_hash <> :key
 """)
-_BEGIN = text("INSERT INTO quota (source) VALUES (:source) ON CONFLICT DO NOTHING")
-_NOTE_KEY = text("UPDATE quota SET key_hash = :key WHERE key_hash IS NULL")
+_INSERT_QUOTA = text("INSERT INTO quota (source) VALUES (:source) ON CONFLICT DO NOTHING")
+_SET_KEY_HASH = text("UPDATE quota SET key_hash = :key WHERE key_hash IS NULL")
 
-# More often while nothing can be searched, so that work continues soon after a payment.
-_CLAIM_READING = text("""
+# Poll more often while searching is impossible, so that work resumes soon after a payment.
+_RESERVE_POLL = text("""
 UPDATE quota SET asked_at = clock_timestamp()
 WHERE :force OR (
     clock_timestamp() - asked_at BETWEEN interval '0' AND CASE
@@ -49,8 +50,8 @@ WHERE :force OR (
 ) IS NOT true
 """)
 
-# The provider may not have counted our latest searches yet.
-_NOTE_ACCOUNT = text("""
+# Just after a search, keep the lower count: the provider may not have counted that search yet.
+_RECORD_ACCOUNT = text("""
 UPDATE quota SET
     searches_left = CASE WHEN NOT :is_new AND searched_at > clock_timestamp() - interval '3 minutes'
         THEN least(searches_left, :left) ELSE :left END,
@@ -59,7 +60,7 @@ UPDATE quota SET
 """)
 
 # Failed searches are free, although they were counted when they were sent.
-_REFUND = text("""
+_REFUND_FAILED_SEARCHES = text("""
 UPDATE quota SET automatic = least(automatic, greatest(left_at_start - searches_left, 0))
 """)
 
@@ -68,18 +69,19 @@ UPDATE quota SET began_at = clock_timestamp(), ends_at = :ends_at, left_at_start
     automatic = 0
 """)
 
-# The next sweep divides the new period's searches. Until then the stretched intervals hold, or a
-# domain that is checked seldom would count as stopped.
-_FORGET_SHARES = text("DELETE FROM facts WHERE name = 'shares'")
+# Makes the next maintenance sweep divide the new period's searches among users. Check intervals
+# that were lengthened to fit the old shares stay until then, or a rarely checked domain would count
+# as stopped.
+_DELETE_USER_SHARES = text("DELETE FROM facts WHERE name = 'shares'")
 
-_COUNT = text("""
+_SUBTRACT_SEARCHES = text("""
 UPDATE quota SET searches_left = greatest(searches_left - :searches, 0),
     automatic = greatest(automatic + :automatic, 0), searched_at = clock_timestamp()
 WHERE searches_left > 0 OR :searches < 0
 """)
 
-_NOTE_USED_UP = text("UPDATE quota SET searches_left = 0")
-_NOTE_REFUSAL = text("""
+_MARK_USED_UP = text("UPDATE quota SET searches_left = 0")
+_RECORD_REFUSAL = text("""
 UPDATE quota SET refusal = :refusal, refused_until = clock_timestamp() + CAST(:rest AS interval)
 """)
 
@@ -88,21 +90,24 @@ class Hold(StrEnum):
     """Why no search may be sent to the provider."""
 
     KEY = "key"
+    """The provider rejects our API key."""
     UNREAD = "unread"
+    """The account has not been polled successfully yet."""
     USED_UP = "used up"
     HOURLY = "hourly"
     SHARE_USED = "share used"
-    """Only automatic checks wait."""
+    """Automatic checks have used their part of the plan. Other searches may continue."""
 
 
 @dataclass(frozen=True, slots=True)
 class Quota:
-    """The plan at one moment."""
+    """A snapshot of the plan's state at the time `now`."""
 
     now: datetime
     source: str
     searches_left: int
     reported_left: int
+    """The provider's count at the last poll, whereas `searches_left` is our running count."""
     per_month: int | None
     per_hour: int | None
     renews_on: date | None
@@ -110,7 +115,7 @@ class Quota:
     """The end of the period; None until the account has been read."""
     left_at_start: int
     automatic: int
-    """The searches of automatic checks in this period."""
+    """The number of searches that automatic checks have used in this period."""
     refusal: str | None
     refused_until: datetime | None
     began_at: datetime | None = None
@@ -118,33 +123,35 @@ class Quota:
 
     @property
     def days_left(self) -> float:
-        """Of the period."""
+        """The days remaining in the period, never less than one hour's worth."""
         return max((self.ends_at or self.now) - self.now, timedelta(hours=1)) / timedelta(days=1)
 
     @property
     def automatic_left(self) -> int:
         """How many searches automatic checks may still use in this period."""
-        own = int(self.left_at_start * _AUTOMATIC_SHARE) - self.automatic
-        return max(min(own, self.searches_left - int(self.left_at_start * _RESERVE)), 0)
+        unspent = int(self.left_at_start * _AUTOMATIC_FRACTION) - self.automatic
+        return max(
+            min(unspent, self.searches_left - int(self.left_at_start * _RESERVE_FRACTION)), 0
+        )
 
     @property
     def automatic_per_day(self) -> float:
-        """The same, spread over the rest of the period."""
+        """The daily rate that spreads `automatic_left` over the rest of the period."""
         return self.automatic_left / self.days_left
 
     @property
     def automatic_per_month(self) -> float:
         """How many searches automatic checks get in a whole period."""
-        return (self.per_month or self.left_at_start) * _AUTOMATIC_SHARE
+        return (self.per_month or self.left_at_start) * _AUTOMATIC_FRACTION
 
     @property
     def is_low(self) -> bool:
         """Whether the plan is about to run out, or has."""
-        size = max(self.per_month or 0, self.left_at_start)
-        return self.ends_at is not None and self.searches_left <= size * _LOW
+        plan_size = max(self.per_month or 0, self.left_at_start)
+        return self.ends_at is not None and self.searches_left <= plan_size * _LOW_FRACTION
 
     def hold(self, *, is_automatic: bool = False) -> Hold | None:
-        """Return why a search has to wait, if it does."""
+        """Return why a search has to wait, or None if it may be sent."""
         if self.refusal == Hold.KEY:
             return Hold.KEY
         if self.ends_at is None:
@@ -153,18 +160,22 @@ class Quota:
             return Hold.USED_UP
         if is_automatic and not self.automatic_left:
             return Hold.SHARE_USED
-        is_resting = self.refused_until is not None and self.refused_until > self.now
-        return Hold.HOURLY if is_resting else None
+        is_throttled = self.refused_until is not None and self.refused_until > self.now
+        return Hold.HOURLY if is_throttled else None
 
     def end_of(self, hold: Hold) -> datetime:
-        """Return when a hold ends, or else when the account is read again."""
-        soon = self.now + timedelta(minutes=1)
+        """Return when a hold ends or, if that is unknown, when the account is next polled."""
+        next_poll = self.now + timedelta(minutes=1)
         if hold is Hold.HOURLY:
-            return self.refused_until or soon
-        return max(self.ends_at or soon, soon) if hold in {Hold.USED_UP, Hold.SHARE_USED} else soon
+            return self.refused_until or next_poll
+        return (
+            max(self.ends_at or next_poll, next_poll)
+            if hold in {Hold.USED_UP, Hold.SHARE_USED}
+            else next_poll
+        )
 
     def explain(self, hold: Hold) -> str:
-        """Return why work waits and until when, for people."""
+        """Return a user-facing explanation of why work is waiting, and until when."""
         match hold:
             case Hold.KEY:
                 return _(
@@ -174,31 +185,31 @@ class Quota:
             case Hold.UNREAD:
                 return _("The provider has not said yet how many searches are left in the plan.")
             case Hold.HOURLY:
-                words = _(
+                template = _(
                     "The provider’s limit of searches for this hour is reached. Checks keep their"
                     " place and are tried again on {}."
                 )
-                return words.format(moment(self.end_of(hold)))
+                return template.format(moment(self.end_of(hold)))
             case Hold.USED_UP:
-                words = _(
+                template = _(
                     "The searches in our provider’s plan are used up. Checks keep their place and"
                     " continue {}."
                 )
             case _:
-                words = _(
+                template = _(
                     "Automatic checks have used their share of the plan’s searches; the rest is"
                     " kept for look-ups. They continue {}."
                 )
         if self.renews_on:
-            return words.format(_("when the plan renews on {}").format(day(self.renews_on)))
+            return template.format(_("when the plan renews on {}").format(day(self.renews_on)))
         if hold is Hold.SHARE_USED:
-            return words.format(_("on {}").format(day(self.ends_at)))
-        return words.format(_("when searches are added"))
+            return template.format(_("on {}").format(day(self.ends_at)))
+        return template.format(_("when searches are added"))
 
 
 def read_quota(connection: Connection) -> Quota | None:
-    """Return the plan, or None if the workers use no provider."""
-    row = connection.execute(_READ).one_or_none()
+    """Return the current quota, or None if the workers use no provider."""
+    row = connection.execute(_SELECT_QUOTA).one_or_none()
     if row is None:
         return None
     return Quota(**{field.name: getattr(row, field.name) for field in fields(Quota)})
@@ -206,60 +217,61 @@ def read_quota(connection: Connection) -> Quota | None:
 
 def choose_provider(connection: Connection, source: str | None, key: str | None = None) -> bool:
     """Store which provider and key the workers use, if any; return whether that is a change."""
-    chosen = {"source": source, "key": key and sha256(key.encode()).hexdigest()[:16]}
-    changed = connection.execute(_FORGET_OTHERS, chosen).rowcount
+    parameters = {"source": source, "key": key and sha256(key.encode()).hexdigest()[:16]}
+    changed_rows = connection.execute(_DELETE_OTHER_ACCOUNT, parameters).rowcount
     if source is not None:
-        changed += connection.execute(_BEGIN, chosen).rowcount
-        connection.execute(_NOTE_KEY, chosen)
-    return changed > 0
+        changed_rows += connection.execute(_INSERT_QUOTA, parameters).rowcount
+        connection.execute(_SET_KEY_HASH, parameters)
+    return changed_rows > 0
 
 
 def claim_reading(connection: Connection, *, force: bool = False) -> bool:
-    """Return whether the caller should read the account now."""
-    return bool(connection.execute(_CLAIM_READING, {"force": force}).rowcount)
+    """Reserve the next poll of the account; return whether the caller should poll now."""
+    return bool(connection.execute(_RESERVE_POLL, {"force": force}).rowcount)
 
 
 def note_account(connection: Connection, account: Account) -> None:
-    """Store what the provider says, and begin a new period if the plan has renewed or changed."""
-    if (before := read_quota(connection)) is None:
+    """Store the result of a poll, and begin a new period if the plan has renewed or changed."""
+    if (quota := read_quota(connection)) is None:
         return
     # The hour of a renewal is unknown, so its whole day belongs to the period before.
-    renews_on, today = account.renews_on, before.now.astimezone(UTC).date()
-    # A monthly plan that is paid by the year may name the end of its year.
+    renews_on, today = account.renews_on, quota.now.astimezone(UTC).date()
+    # Ignore a past or too distant date: a monthly plan that is paid yearly may report the year's
+    # end.
     if renews_on and (
         renews_on < today or (account.per_month and renews_on > today + _LONGEST_MONTH)
     ):
         renews_on = None
-    left = max(account.searches_left, 0)
-    is_new = (
-        before.ends_at is None
-        or before.ends_at <= before.now
-        or (renews_on, account.per_month) != (before.renews_on, before.per_month)
-        or left > before.reported_left + _COUNTING_ERROR
+    remaining = max(account.searches_left, 0)
+    is_new_period = (
+        quota.ends_at is None
+        or quota.ends_at <= quota.now
+        or (renews_on, account.per_month) != (quota.renews_on, quota.per_month)
+        or remaining > quota.reported_left + _COUNT_TOLERANCE
     )
-    reported = {"per_month": account.per_month, "per_hour": account.per_hour, "left": left}
+    reported = {"per_month": account.per_month, "per_hour": account.per_hour, "left": remaining}
     renewal = {"renews_on": renews_on, "renews_early": account.renews_early}
-    connection.execute(_NOTE_ACCOUNT, {**reported, **renewal, "is_new": is_new})
-    if is_new:
-        ends_at = before.now + _PERIOD
+    connection.execute(_RECORD_ACCOUNT, {**reported, **renewal, "is_new": is_new_period})
+    if is_new_period:
+        ends_at = quota.now + _DEFAULT_PERIOD
         if renews_on is not None:
             ends_at = datetime.combine(renews_on, time.max, UTC)
         connection.execute(_BEGIN_PERIOD, {"ends_at": ends_at})
-        connection.execute(_FORGET_SHARES)
+        connection.execute(_DELETE_USER_SHARES)
     else:
-        connection.execute(_REFUND)
+        connection.execute(_REFUND_FAILED_SEARCHES)
 
 
 def count_searches(connection: Connection, searches: int, *, is_automatic: bool) -> bool:
-    """Subtract searches or give some back; return False if none was left to subtract."""
-    counted = {"searches": searches, "automatic": searches if is_automatic else 0}
-    return bool(connection.execute(_COUNT, counted).rowcount)
+    """Subtract searches, or refund them if negative; return False if none were left to subtract."""
+    parameters = {"searches": searches, "automatic": searches if is_automatic else 0}
+    return bool(connection.execute(_SUBTRACT_SEARCHES, parameters).rowcount)
 
 
 def note_refusal(connection: Connection, hold: Hold, rest: timedelta | None = None) -> None:
-    """Store that the provider has refused a request, and how long it asked us to wait."""
+    """Record that the provider refused a request. `rest` is the delay that it asked for."""
     if hold is Hold.USED_UP:
-        connection.execute(_NOTE_USED_UP)
+        connection.execute(_MARK_USED_UP)
         return
-    rest = min(rest or _HOURLY_REST, timedelta(hours=1)) if hold is Hold.HOURLY else None
-    connection.execute(_NOTE_REFUSAL, {"refusal": hold.value, "rest": rest})
+    rest = min(rest or _HOURLY_LIMIT_DELAY, timedelta(hours=1)) if hold is Hold.HOURLY else None
+    connection.execute(_RECORD_REFUSAL, {"refusal": hold.value, "rest": rest})

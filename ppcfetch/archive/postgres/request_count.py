@@ -1,12 +1,12 @@
-"""The requests of the current day in UTC, for the installation's daily budget."""
+"""Counts today's requests to the ad archive (by UTC), to enforce the daily budget."""
 
 from datetime import UTC, datetime, time, timedelta
 
 from sqlalchemy import Connection, text
 
-_READ = text("SELECT requests FROM request_count WHERE day = :day")
+_SELECT_COUNT = text("SELECT requests FROM request_count WHERE day = :day")
 
-_COUNT = text("""
+_INCREMENT_COUNT = text("""
 INSERT INTO request_count AS spent (day, requests) VALUES (:day, 1)
 ON CONFLICT (only_row) DO UPDATE
 SET day = excluded.day,
@@ -23,12 +23,12 @@ def database_time(connection: Connection) -> datetime:
 
 def requests_today(connection: Connection, now: datetime) -> int:
     """Return how many requests were counted since midnight."""
-    return connection.scalar(_READ, {"day": now.date()}) or 0
+    return connection.scalar(_SELECT_COUNT, {"day": now.date()}) or 0
 
 
 def count_request(connection: Connection, now: datetime, limit: int | None = None) -> bool:
     """Count a request, unless the day has reached the limit; return whether it was counted."""
-    return bool(connection.execute(_COUNT, {"day": now.date(), "limit": limit}).rowcount)
+    return bool(connection.execute(_INCREMENT_COUNT, {"day": now.date(), "limit": limit}).rowcount)
 
 
 def next_midnight(now: datetime) -> datetime:

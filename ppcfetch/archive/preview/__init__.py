@@ -1,4 +1,5 @@
-"""What previews of ads say and look like. Everything in them was written by strangers.
+"""Downloads ad previews and extracts their text and pictures. All of it is untrusted input.
 
-Read `script` first: it finds out which of the other modules can read a preview script.
+A *preview* is the script, picture or web page with which the archive shows an ad, such as a text
+ad's screenshot. Read `script` first: it picks the parser for each kind of ad.
 """

@@ -1,4 +1,8 @@
-"""Requests previews: scripts and pictures, from the archive's own hosts only."""
+"""Downloads ad previews and extracts their text and pictures, for the jobs in `ppcfetch.content`.
+
+A preview is the script, picture or web page with which Google's ad archive shows an ad. Only the
+archive's known hosts are contacted. `via` names the egress: a proxy, or the direct connection.
+"""
 
 import re
 import time
@@ -32,16 +36,16 @@ from ppcfetch.words import _
 
 MAX_SCRIPT_BYTES = 2 * 1024 * 1024
 
-_SCRIPT = "https://displayads-formats.googleusercontent.com/ads/preview/content.js?"
-_GONE = frozenset({HTTPStatus.BAD_REQUEST, HTTPStatus.NOT_FOUND, HTTPStatus.GONE})
-"""A script whose signature has expired is a bad request."""
-_WEB_PAGE = (b"<!doctype html", b"<html")
-_POSTER_MIRROR = re.compile(r"^https://i[1-9]\.ytimg\.com/")
-_CAPTCHA = b"detected unusual traffic from your computer network"
+_SCRIPT_URL_PREFIX = "https://displayads-formats.googleusercontent.com/ads/preview/content.js?"
+_GONE_STATUSES = frozenset({HTTPStatus.BAD_REQUEST, HTTPStatus.NOT_FOUND, HTTPStatus.GONE})
+"""The statuses of a preview that is gone. A script URL with an expired signature gives 400."""
+_HTML_PREFIXES = (b"<!doctype html", b"<html")
+_YOUTUBE_MIRROR_PATTERN = re.compile(r"^https://i[1-9]\.ytimg\.com/")
+_CAPTCHA_TEXT = b"detected unusual traffic from your computer network"
 
 
 class PreviewClient:
-    """The protocol `Previews` over the same egresses as the archive; threads can share it."""
+    """A thread-safe implementation of `Previews` that uses the same egresses as searches."""
 
     def __init__(  # noqa: PLR0913 - all but one are named
         self,
@@ -56,57 +60,58 @@ class PreviewClient:
         on_response: Callable[[str], None] = lambda _host: None,
         on_failure: Callable[[str], None] = lambda _host: None,
     ) -> None:
-        """Prepare an egress for each proxy, or a direct one if there are none.
+        """Set up an egress for each proxy, or a direct egress if there are no proxies.
 
         Args:
-            emulator: the address of an emulated archive. It then has the previews of all hosts, and
-                no other host is asked.
-            deadline: bounds each call of `read`.
-            pictures: returns the picture at a URL from a store, or by calling its second argument.
-            on_extra: is told the egress of each second request, for the rate limit.
-            on_response: is told each host that gives a file, or says that the file is gone.
-            on_failure: is told the host of each request that fails or is refused.
+            emulator: the URL of an archive emulator, which then receives all requests.
+            deadline: the timeout for each call of `read`.
+            pictures: a cache, called with a picture's URL and a function that downloads it.
+            on_extra: called with the egress name for a call's second request, for rate limiting.
+            on_response: called with each host that returns a file, or reports it as gone.
+            on_failure: called with the host of each request that fails or is refused.
         """
         self._emulator = checked_address(emulator) if emulator else None
         self._transports = {
             proxy.name if proxy else DIRECT: connect(proxy) for proxy in proxies or (None,)
         }
-        self._deadline = deadline
+        self._timeout = deadline
         self._now = now
-        self._pictures = pictures
+        self._cached_picture = pictures
         self._on_extra = on_extra
         self._on_response, self._on_failure = on_response, on_failure
 
     def read(self, preview: Preview, *, via: str) -> AdContent:
-        """Return what a preview shows; the main picture of a scripted ad is a second request.
+        """Download a preview and, in a second request, any main picture that it links to.
 
-        Words are returned without their picture if that is gone or cannot be read.
-        Raises: the errors that the protocol `Previews` lists.
+        If that picture is gone or unreadable, the ad's text is returned without it.
+        Raises: the errors listed in the `Previews` protocol.
         """
-        by = time.monotonic() + self._deadline.total_seconds()
+        deadline = time.monotonic() + self._timeout.total_seconds()
         url = preview.url or ""
         if preview.kind is PreviewKind.NONE:
             return AdContent()
         if preview.kind is PreviewKind.IMAGE:
-            return AdContent(picture=self._picture(url, via, by, has_text=True))
-        read = self._page if preview.kind is PreviewKind.PAGE else self._script
-        ad = read(url, via, by)
+            return AdContent(picture=self._fetch_picture(url, via, deadline, has_text=True))
+        fetch = self._fetch_page if preview.kind is PreviewKind.PAGE else self._fetch_script
+        ad = fetch(url, via, deadline)
         if ad.picture_url is None:
             return AdContent(ad.words)
         try:
-            return AdContent(ad.words, self._picture(ad.picture_url, via, by, has_text=False))
+            return AdContent(
+                ad.words, self._fetch_picture(ad.picture_url, via, deadline, has_text=False)
+            )
         except (PreviewGone, PreviewUnreadable):
             if ad.words is None:
                 raise
             return AdContent(ad.words)
 
     def read_script(self, preview: Preview, *, via: str) -> ScriptedAd:
-        """Return what a preview script would draw, without requesting the picture in it.
+        """Download and parse a preview script, without downloading its picture.
 
-        Raises: the errors that the protocol `Previews` lists.
+        Raises: the errors listed in the `Previews` protocol.
         """
-        by = time.monotonic() + self._deadline.total_seconds()
-        return self._script(preview.url or "", via, by)
+        deadline = time.monotonic() + self._timeout.total_seconds()
+        return self._fetch_script(preview.url or "", via, deadline)
 
     def close(self) -> None:
         """Close the connections."""
@@ -124,42 +129,46 @@ class PreviewClient:
     ) -> None:
         self.close()
 
-    def _script(self, url: str, via: str, by: float) -> ScriptedAd:
-        if not url.startswith(_SCRIPT):
+    def _fetch_script(self, url: str, via: str, deadline: float) -> ScriptedAd:
+        if not url.startswith(_SCRIPT_URL_PREFIX):
             raise PreviewUnreadable(_("Its preview is not on a known host of the archive."))
-        return read_script(self._get(Request(url, max_bytes=MAX_SCRIPT_BYTES), via, by))
+        return read_script(self._download(Request(url, max_bytes=MAX_SCRIPT_BYTES), via, deadline))
 
-    def _page(self, url: str, via: str, by: float) -> ScriptedAd:
+    def _fetch_page(self, url: str, via: str, deadline: float) -> ScriptedAd:
         if not url.startswith(HOSTS[PreviewKind.PAGE]):
             raise PreviewUnreadable(_("Its preview is not on a known host of the archive."))
         request = Request(url, max_bytes=MAX_SCRIPT_BYTES)
-        return read_bundle(self._get(request, via, by, is_page=True))
+        return read_bundle(self._download(request, via, deadline, is_page=True))
 
-    def _picture(self, url: str, via: str, by: float, *, has_text: bool) -> Picture:
+    def _fetch_picture(self, url: str, via: str, deadline: float, *, has_text: bool) -> Picture:
+        """Return a picture. `has_text` marks a picture that is itself the whole preview."""
         if not is_picture(url):
             raise PreviewUnreadable(_("Its picture is not on a known host of the archive."))
 
         def fetch() -> Picture:
             if not has_text:
                 self._on_extra(via)
-            body = self._get(Request(url, max_bytes=MAX_PICTURE_BYTES), via, by)
+            body = self._download(Request(url, max_bytes=MAX_PICTURE_BYTES), via, deadline)
             return save_picture(body, has_text=has_text)
 
-        return self._pictures(_POSTER_MIRROR.sub("https://i.ytimg.com/", url), fetch)
+        # YouTube's mirror hosts serve the same thumbnails, so they share a cache key.
+        return self._cached_picture(_YOUTUBE_MIRROR_PATTERN.sub("https://i.ytimg.com/", url), fetch)
 
-    def _get(self, request: Request, via: str, by: float, *, is_page: bool = False) -> bytes:
-        """Return a file; `by` is a time of the monotonic clock."""
-        left = timedelta(seconds=by - time.monotonic())
-        if left <= timedelta(0):
+    def _download(
+        self, request: Request, via: str, deadline: float, *, is_page: bool = False
+    ) -> bytes:
+        """Return a response's body. `deadline` is on the monotonic clock."""
+        timeout = timedelta(seconds=deadline - time.monotonic())
+        if timeout <= timedelta(0):
             raise ArchiveUnavailable("no time was left to ask for a preview")
         host = urlsplit(request.url).netloc
         if self._emulator:
             path = request.url.removeprefix("https://").partition("/")[2]
             request = Request(f"{self._emulator}/{path}", max_bytes=request.max_bytes)
         try:
-            with self._transports[via].exchange(request, within=left) as reply:
-                self._refuse(reply, is_page=is_page)
-                body = reply.body
+            with self._transports[via].exchange(request, within=timeout) as response:
+                self._raise_for_error(response, is_page=is_page)
+                body = response.body
         except ArchiveUnreadable as exc:
             raise PreviewUnreadable(_("Its preview is too large or damaged.")) from exc
         except PreviewGone:
@@ -171,16 +180,16 @@ class PreviewClient:
         self._on_response(host)
         return body
 
-    def _refuse(self, reply: Reply, *, is_page: bool) -> None:
-        """Raise unless the answer can be a preview."""
-        if reply.status in _GONE:
+    def _raise_for_error(self, response: Reply, *, is_page: bool) -> None:
+        """Raise if the response is an error. Unless `is_page`, HTML means that we are blocked."""
+        if response.status in _GONE_STATUSES:
             raise PreviewGone(_("The archive no longer shows this ad."))
-        if reply.status == HTTPStatus.FORBIDDEN:
+        if response.status == HTTPStatus.FORBIDDEN:
             raise PreviewForbidden("the archive refuses this address (403)")
-        if reply.status != HTTPStatus.OK:
-            refuse(reply, now=self._now())
-        if not reply.body:
+        if response.status != HTTPStatus.OK:
+            refuse(response, now=self._now())
+        if not response.body:
             raise ArchiveUnavailable("the archive answers with an empty preview")
-        is_html = reply.body.lstrip()[:14].lower().startswith(_WEB_PAGE)
-        if is_html and (not is_page or _CAPTCHA in reply.body):
+        is_html = response.body.lstrip()[:14].lower().startswith(_HTML_PREFIXES)
+        if is_html and (not is_page or _CAPTCHA_TEXT in response.body):
             raise ArchiveBlocked("the archive answers with a web page instead of a preview")

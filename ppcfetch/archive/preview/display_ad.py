@@ -1,4 +1,4 @@
-"""Display and video ads: their parts are strings in an object of a script, ``adData``."""
+"""Parses display and video ads, whose preview HTML has their fields in a JavaScript ``adData``."""
 
 import re
 from html import unescape as resolve_entities
@@ -11,75 +11,82 @@ from ppcfetch.archive.preview.strangers import web_link, words
 
 MAX_PARTS = 1_000
 MAX_PART_LENGTH = 4_000
-"""Also keeps the number in an endless ``&#999…`` short."""
+"""Fields are truncated to this length, which also bounds the number in an entity ``&#999…``."""
 
-_BEGIN = re.compile(r"<script[^<>]{0,200}+>\s*+var adData\s*+=")
-_PART = re.compile(rf"\b([A-Za-z_]\w{{0,63}}+)'?: {STRING.pattern}", re.DOTALL)
-"""A name and its string. Names inside of ``google_template_data`` are quoted, others are not."""
+_AD_DATA_PATTERN = re.compile(r"<script[^<>]{0,200}+>\s*+var adData\s*+=")
+_FIELD_PATTERN = re.compile(rf"\b([A-Za-z_]\w{{0,63}}+)'?: {STRING.pattern}", re.DOTALL)
+"""Matches ``headline: 'Tents'``. Names are quoted only inside ``google_template_data``."""
 
-_VIDEO = re.compile(r"[A-Za-z0-9_-]{11}")
-_POSTER = re.compile(r"https://i[1-9]?\.ytimg\.com/vi/([A-Za-z0-9_-]{11})/")
+_VIDEO_ID_PATTERN = re.compile(r"[A-Za-z0-9_-]{11}")
+_POSTER_URL_PATTERN = re.compile(r"https://i[1-9]?\.ytimg\.com/vi/([A-Za-z0-9_-]{11})/")
 
-# Different layouts use different names; the first one that is filled counts.
-_HEADLINE = ("headline", "longHeadline", "shortHeadline")
-_DESCRIPTION = ("description", "description1", "body", "shortDescription", "longHeadline")
-_BUSINESS = ("advertiser", "channelName", "appName")
-_ACTION = ("callToActionText", "callToAction", "button_label")
-_VIDEO_ID = ("video_videoId", "video_id", "yt_video_id")
-_PICTURE = ("landscapeImage", "squareImage", "highResThumbnail", "thumbnail", "coverImage")
+# Ad layouts name their fields differently. The first non-empty field wins.
+_HEADLINE_KEYS = ("headline", "longHeadline", "shortHeadline")
+_DESCRIPTION_KEYS = ("description", "description1", "body", "shortDescription", "longHeadline")
+_BUSINESS_KEYS = ("advertiser", "channelName", "appName")
+_ACTION_KEYS = ("callToActionText", "callToAction", "button_label")
+_VIDEO_KEYS = ("video_videoId", "video_id", "yt_video_id")
+_PICTURE_KEYS = ("landscapeImage", "squareImage", "highResThumbnail", "thumbnail", "coverImage")
 
 
 def read_display_ad(html: str) -> tuple[Words, str | None] | None:
-    """Return the words of the ad and the URL of its picture, or None if this is something else."""
-    if not (begin := _BEGIN.search(html)):
+    """Return the ad's text and picture URL, or None if the HTML is not a display or video ad."""
+    if not (opening := _AD_DATA_PATTERN.search(html)):
         return None
-    end = html.find("</script", begin.end())
-    parts = _parts(html, begin.end(), len(html) if end < 0 else end)
+    end = html.find("</script", opening.end())
+    fields = _parse_fields(html, opening.end(), len(html) if end < 0 else end)
 
-    def first(names: tuple[str, ...], but: str | None = None) -> str | None:
-        found = (words(resolve_entities(parts.get(name, ""))) for name in names)
-        return next((text for text in found if text and text != but), None)
+    def first_text(names: tuple[str, ...], exclude: str | None = None) -> str | None:
+        texts = (words(resolve_entities(fields.get(name, ""))) for name in names)
+        return next((text for text in texts if text and text != exclude), None)
 
-    pictures = [re.sub("^//", "https://", parts.get(name, "")) for name in _PICTURE]
-    headline = first(_HEADLINE)
-    found = Words(
+    pictures = [re.sub("^//", "https://", fields.get(name, "")) for name in _PICTURE_KEYS]
+    headline = first_text(_HEADLINE_KEYS)
+    ad_text = Words(
         headline=headline,
-        description=first(_DESCRIPTION, but=headline),
-        display_url=first(("visible_url",)),
-        business=first(_BUSINESS),
-        call_to_action=first(_ACTION),
-        landing_url=_landing(parts),
-        video_id=next((parts[n] for n in _VIDEO_ID if _VIDEO.fullmatch(parts.get(n, ""))), None)
+        description=first_text(_DESCRIPTION_KEYS, exclude=headline),
+        display_url=first_text(("visible_url",)),
+        business=first_text(_BUSINESS_KEYS),
+        call_to_action=first_text(_ACTION_KEYS),
+        landing_url=_landing_url(fields),
+        video_id=next(
+            (
+                fields[key]
+                for key in _VIDEO_KEYS
+                if _VIDEO_ID_PATTERN.fullmatch(fields.get(key, ""))
+            ),
+            None,
+        )
         or next(filter(None, map(poster_of, pictures)), None),
     )
-    return found, next(filter(is_picture, pictures), poster_url(found.video_id))
+    return ad_text, next(filter(is_picture, pictures), poster_url(ad_text.video_id))
 
 
 def poster_url(video_id: str | None) -> str | None:
     """Return the URL of a YouTube video's poster, or None without a valid ID."""
-    is_valid = _VIDEO.fullmatch(video_id or "")
+    is_valid = _VIDEO_ID_PATTERN.fullmatch(video_id or "")
     return f"https://i.ytimg.com/vi/{video_id}/hqdefault.jpg" if is_valid else None
 
 
 def poster_of(url: str) -> str | None:
-    """Return the id of the YouTube video whose poster this is, or None."""
-    found = _POSTER.match(url)
-    return found[1] if found else None
+    """Return the video ID in a YouTube poster (thumbnail) URL, or None for any other URL."""
+    match = _POSTER_URL_PATTERN.match(url)
+    return match[1] if match else None
 
 
-def _parts(html: str, place: int, end: int) -> dict[str, str]:
-    """Return the strings of the object by name; the first of each name that is not empty."""
-    parts: dict[str, str] = {}
-    for count, part in enumerate(_PART.finditer(html, place, end), 1):
-        if part[2] and part[1] not in parts:
-            parts[part[1]] = unescape(part[2][:MAX_PART_LENGTH])
+def _parse_fields(html: str, start: int, end: int) -> dict[str, str]:
+    """Return the first non-empty string value for each field name in `html[start:end]`."""
+    fields: dict[str, str] = {}
+    for count, match in enumerate(_FIELD_PATTERN.finditer(html, start, end), 1):
+        if match[2] and match[1] not in fields:
+            fields[match[1]] = unescape(match[2][:MAX_PART_LENGTH])
         if count == MAX_PARTS:
             break
-    return parts
+    return fields
 
 
-def _landing(parts: dict[str, str]) -> str | None:
-    """Return where the ad leads: named on its own, or inside of the link that counts clicks."""
-    counted = parts.get("redirect_url", "").rpartition("adurl=")[2].partition("&")[0]
-    named = (parts.get("final_url"), parts.get("destination_url"), unquote(counted))
-    return next(filter(None, map(web_link, named)), None)
+def _landing_url(fields: dict[str, str]) -> str | None:
+    """Return the landing URL from its own field, or else from the click-tracking link."""
+    redirect_target = fields.get("redirect_url", "").rpartition("adurl=")[2].partition("&")[0]
+    candidates = (fields.get("final_url"), fields.get("destination_url"), unquote(redirect_target))
+    return next(filter(None, map(web_link, candidates)), None)

@@ -1,13 +1,13 @@
-"""On which hosts the archive keeps previews; nothing is stored or requested from any other.
+"""The allowlist of hosts that serve ad previews. No other preview URL is stored or requested.
 
-Source: recorded answers and preview scripts.
+The list comes from recorded responses and preview scripts.
 """
 
 from ppcfetch.archive.ad import PreviewKind
 
 MAX_ADDRESS_LENGTH = 8_192
 
-_PICTURES = (
+_PICTURE_HOSTS = (
     "tpc.googlesyndication.com",
     "s0.2mdn.net",
     "i.ytimg.com",
@@ -16,13 +16,17 @@ _PICTURES = (
     *(f"encrypted-tbn{number}.gstatic.com" for number in range(4)),
 )
 HOSTS = {
-    PreviewKind.IMAGE: tuple(f"https://{host}/" for host in _PICTURES),
+    PreviewKind.IMAGE: tuple(f"https://{host}/" for host in _PICTURE_HOSTS),
     PreviewKind.SCRIPT: ("https://displayads-formats.googleusercontent.com/",),
     PreviewKind.PAGE: ("https://tpc.googlesyndication.com/archive/sadbundle/",),
 }
 
 
 def is_picture(url: str) -> bool:
-    """Return whether this can be a picture of an ad."""
-    is_plain = url.isascii() and url.isprintable() and " " not in url
-    return is_plain and len(url) <= MAX_ADDRESS_LENGTH and url.startswith(HOSTS[PreviewKind.IMAGE])
+    """Return whether a URL is well-formed and on an allowed picture host."""
+    is_well_formed = url.isascii() and url.isprintable() and " " not in url
+    return (
+        is_well_formed
+        and len(url) <= MAX_ADDRESS_LENGTH
+        and url.startswith(HOSTS[PreviewKind.IMAGE])
+    )

@@ -1,4 +1,7 @@
-"""Ads that come as finished HTML: `data-asoch-targets` names what each clickable element is."""
+"""Parses ad previews that are ready-made HTML.
+
+The attribute `data-asoch-targets` gives each clickable element's roles, such as ``titleClk``.
+"""
 
 import re
 from html import unescape
@@ -13,63 +16,67 @@ from ppcfetch.archive.preview.strangers import web_link, words
 MAX_ELEMENTS = 200
 MAX_ELEMENT_LENGTH = 4_000
 
-_ELEMENT = re.compile(r"<(a|div|span)\s([^<>]*+)>")
-_TARGETS = re.compile(r'\bdata-asoch-targets="([^"]*+)"')
-_META = re.compile(r"<meta\s[^<>]*+>")
-_BREAK = re.compile(r"<(?:br|/div|/p)\b[^<>]*+>")
-_TAG = re.compile(r"<[^<>]*+>")
-_VIDEO = re.compile(r"\.ytimg\.com/vi/([A-Za-z0-9_-]{11})/")
-_LANDING = re.compile(r"""adurl(?:=|\\u003d)([^&"'\\\s<>]++)""")
-_PICTURE = re.compile(
+_ELEMENT_PATTERN = re.compile(r"<(a|div|span)\s([^<>]*+)>")
+_TARGETS_PATTERN = re.compile(r'\bdata-asoch-targets="([^"]*+)"')
+_META_PATTERN = re.compile(r"<meta\s[^<>]*+>")
+_BREAK_PATTERN = re.compile(r"<(?:br|/div|/p)\b[^<>]*+>")
+_TAG_PATTERN = re.compile(r"<[^<>]*+>")
+_VIDEO_ID_PATTERN = re.compile(r"\.ytimg\.com/vi/([A-Za-z0-9_-]{11})/")
+_AD_URL_PATTERN = re.compile(r"""adurl(?:=|\\u003d)([^&"'\\\s<>]++)""")
+_PICTURE_PATTERN = re.compile(
     r"(?:https:)?//tpc\.googlesyndication\.com/[^\s\"'()<>]{0,100}?simgad/[^\s\"'()<>]++"
 )
-_MAIN_PICTURE = re.compile(r'data-asoch-targets="[^"]{0,200}?\b(?:imageClk|ochImage)\b')
+_MAIN_PICTURE_PATTERN = re.compile(r'data-asoch-targets="[^"]{0,200}?\b(?:imageClk|ochImage)\b')
 
 
 def read_html_ad(html: str) -> tuple[Words, str | None] | None:
-    """Return the words of the ad and the URL of its picture, or None if this is something else."""
+    """Return the ad's text and picture URL, or None if the HTML is not this kind of ad."""
     if "data-asoch-" not in html and "adurl=" not in html:
         return None
-    parts = _parts(html)
+    texts = _texts_by_role(html)
 
-    def first(*targets: str) -> str | None:
-        return next(filter(None, map(parts.get, targets)), None)
+    def first_text(*roles: str) -> str | None:
+        return next(filter(None, map(texts.get, roles)), None)
 
-    button = first("btnClk", "ochButton")
-    config = next((tag for tag in _META.findall(html) if 'name="video_config"' in tag), "")
-    video = poster[1] if (poster := _VIDEO.search(config)) else None
-    links = (unquote(link[1]) for link in islice(_LANDING.finditer(html), MAX_ELEMENTS))
-    found = Words(
-        headline=first("titleClk", "ochTitle", "ochEndCardAppName", "ochAppName"),
-        description=first("bodyClk", "ochDescription", "ochBody"),
-        display_url=first("urlClk", "ochUrl"),
-        business=first("ochDeveloperName", "ochAppName"),
+    button = first_text("btnClk", "ochButton")
+    config = next((tag for tag in _META_PATTERN.findall(html) if 'name="video_config"' in tag), "")
+    video_id = poster[1] if (poster := _VIDEO_ID_PATTERN.search(config)) else None
+    links = (unquote(link[1]) for link in islice(_AD_URL_PATTERN.finditer(html), MAX_ELEMENTS))
+    ad_text = Words(
+        headline=first_text("titleClk", "ochTitle", "ochEndCardAppName", "ochAppName"),
+        description=first_text("bodyClk", "ochDescription", "ochBody"),
+        display_url=first_text("urlClk", "ochUrl"),
+        business=first_text("ochDeveloperName", "ochAppName"),
         call_to_action=button if any(map(str.isalpha, button or "")) else None,  # not an arrow
         landing_url=next(filter(None, map(web_link, links)), None),
-        video_id=video,
+        video_id=video_id,
     )
-    picture = poster_url(video) or _picture(html)
-    return None if found == Words() and not picture else (found, picture)
+    picture = poster_url(video_id) or _find_picture_url(html)
+    return None if ad_text == Words() and not picture else (ad_text, picture)
 
 
-def _picture(html: str) -> str | None:
-    """Return the picture in the link that is marked as such, or else the first: a logo may lead."""
-    marked = _MAIN_PICTURE.search(html)
-    found = (marked and _PICTURE.search(html, marked.end())) or _PICTURE.search(html)
-    if not found:
+def _find_picture_url(html: str) -> str | None:
+    """Return the picture marked as the main one, or else the first, which may be just a logo."""
+    main = _MAIN_PICTURE_PATTERN.search(html)
+    match = (main and _PICTURE_PATTERN.search(html, main.end())) or _PICTURE_PATTERN.search(html)
+    if not match:
         return None
-    url = re.sub("^//", "https://", unescape(found[0][:MAX_ELEMENT_LENGTH]).rstrip("\"'"))
+    url = re.sub("^//", "https://", unescape(match[0][:MAX_ELEMENT_LENGTH]).rstrip("\"'"))
     return url if is_picture(url) else None
 
 
-def _parts(html: str) -> dict[str, str]:
-    """Return the text of each target; layouts repeat them, and the first with text counts."""
-    parts: dict[str, str] = {}
-    marked = ((tag, found) for tag in _ELEMENT.finditer(html) if (found := _TARGETS.search(tag[2])))
-    for tag, targets in islice(marked, MAX_ELEMENTS):
+def _texts_by_role(html: str) -> dict[str, str]:
+    """Return the first non-empty text for each role, since layouts may repeat a role."""
+    texts: dict[str, str] = {}
+    elements = (
+        (tag, match)
+        for tag in _ELEMENT_PATTERN.finditer(html)
+        if (match := _TARGETS_PATTERN.search(tag[2]))
+    )
+    for tag, roles in islice(elements, MAX_ELEMENTS):
         end = html.find(f"</{tag[1]}>", tag.end(), tag.end() + MAX_ELEMENT_LENGTH)
-        inside = html[tag.end() : end] if end > 0 else ""
-        if text := words(unescape(_TAG.sub("", _BREAK.sub(" ", inside)))):
-            for target in targets[1].split(","):
-                parts.setdefault(target, text)
-    return parts
+        inner_html = html[tag.end() : end] if end > 0 else ""
+        if text := words(unescape(_TAG_PATTERN.sub("", _BREAK_PATTERN.sub(" ", inner_html)))):
+            for role in roles[1].split(","):
+                texts.setdefault(role, text)
+    return texts

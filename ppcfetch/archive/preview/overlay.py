@@ -1,6 +1,7 @@
-"""The parameter `overlay` in the URL of a preview script: parts of the ad, without a request.
+"""Extracts an ad's text from the `overlay` parameter of its preview URL, which saves a request.
 
-It is ``=`` and base64url of gzip of a protobuf message, whose field 9 repeats a name and a value.
+The value is ``=`` followed by a gzipped, base64url-encoded protobuf message. Its repeated field 9
+holds pairs of a name (field 1) and a value (field 2).
 """
 
 import re
@@ -15,48 +16,48 @@ from ppcfetch.archive.preview.strangers import words
 from ppcfetch.archive.preview.text_ad import MAX_SITELINKS
 
 MAX_BYTES = 64 * 1024
-"""Of the unpacked message; the rest is not unpacked."""
+"""An overlay that decompresses to more than this is ignored."""
 
-_OVERLAY = re.compile(r"[?&]overlay=(?:=|%3[Dd])([A-Za-z0-9_-]++)")
-_GZIP = 16 + zlib.MAX_WBITS
+_OVERLAY_PATTERN = re.compile(r"[?&]overlay=(?:=|%3[Dd])([A-Za-z0-9_-]++)")
+_GZIP_WBITS = 16 + zlib.MAX_WBITS
 _EXTENSIONS = "additionalSearchAdData"
 
 
 def read_overlay(url: str) -> ScriptedAd | None:
-    """Return the words of a text ad or the video that a script's URL names, else None."""
+    """Return the text ad or video encoded in a preview script's URL; None if it has neither."""
     parts = overlay_parts(url)
 
-    def every(name: str, *path: int) -> list[str]:
+    def all_texts(name: str, *path: int) -> list[str]:
         return list(filter(None, map(words, texts(parts.get(name, b""), 2, *path))))
 
-    def first(name: str, *path: int) -> str | None:
-        return next(iter(every(name, *path)), None)
+    def first_text(name: str, *path: int) -> str | None:
+        return next(iter(all_texts(name, *path)), None)
 
-    video = first("externalVideoId", 1)
-    poster = poster_url(video)
-    links = every(_EXTENSIONS, 4, 4, 1) + every(_EXTENSIONS, 4, 3, 1)
-    found = Words(
-        headline=first("headline", 1),
-        description=first("description", 1),
-        display_url=first("visurl", 1),
-        business=first(_EXTENSIONS, 4, 131, 2, 1),
+    video_id = first_text("externalVideoId", 1)
+    poster = poster_url(video_id)
+    links = all_texts(_EXTENSIONS, 4, 4, 1) + all_texts(_EXTENSIONS, 4, 3, 1)
+    ad_text = Words(
+        headline=first_text("headline", 1),
+        description=first_text("description", 1),
+        display_url=first_text("visurl", 1),
+        business=first_text(_EXTENSIONS, 4, 131, 2, 1),
         sitelinks=tuple(links[:MAX_SITELINKS]),
-        video_id=video if poster else None,
+        video_id=video_id if poster else None,
     )
-    return ScriptedAd(found, poster) if found.headline or poster else None
+    return ScriptedAd(ad_text, poster) if ad_text.headline or poster else None
 
 
 def overlay_parts(url: str) -> dict[str, bytes]:
-    """Return the messages in the overlay by their names; none if it is missing or damaged."""
+    """Return the overlay's protobuf messages by name; empty if it is missing or damaged."""
     return {name: part for part in messages(_unpack(url), 9) for name in texts(part, 1)}
 
 
 def _unpack(url: str) -> bytes:
-    if not (found := _OVERLAY.search(url)):
+    if not (match := _OVERLAY_PATTERN.search(url)):
         return b""
     try:
-        unpacker = zlib.decompressobj(_GZIP)
-        message = unpacker.decompress(urlsafe_b64decode(f"{found[1]}=="), MAX_BYTES)
+        unpacker = zlib.decompressobj(_GZIP_WBITS)
+        message = unpacker.decompress(urlsafe_b64decode(f"{match[1]}=="), MAX_BYTES)
     except (ValueError, zlib.error):
         return b""
     return message if unpacker.eof else b""

@@ -1,6 +1,6 @@
-"""Pictures from outside: checked before they are decoded, then saved again as WebP.
+"""Validates untrusted pictures before decoding them, and re-encodes them as WebP.
 
-Nothing of the received file is kept but what can be seen.
+Only the visible pixels of the original file are retained.
 """
 
 import warnings
@@ -19,45 +19,50 @@ from ppcfetch.words import _
 MAX_BYTES = 5 * 1024 * 1024
 MAX_PIXELS = 4_000_000
 MAX_PARTS = 64
-"""Scans of a JPEG, and blocks of notes. Usually there are up to 10; thousands take 30 seconds."""
+"""The limit on a JPEG's scans, and on its metadata segments. Up to 10 are usual, and thousands take
+30 seconds to decode."""
 LONGEST_SIDE = 800
 MAX_SHARP_BYTES = 100_000
 
 _FORMATS = ("PNG", "JPEG", "GIF", "WEBP")
-_JPEG = b"\xff\xd8"
-_PARTS = (b"\xff\xda", b"\xff\xe1")
-_LOOK_SIZE = (9, 8)
-_HIGHEST_BIT = 63
+_JPEG_MAGIC = b"\xff\xd8"
+_JPEG_MARKERS = (b"\xff\xda", b"\xff\xe1")
+_HASH_GRID = (9, 8)
+_SIGN_BIT = 63
 
-# Otherwise Pillow prints a warning for such a picture, and our log has lines that are not JSON.
+# Raise instead of printing a warning, which would put non-JSON lines into our log.
 warnings.simplefilter("error", Image.DecompressionBombWarning)
 
 
 def save_picture(body: bytes, *, has_text: bool) -> Picture:
     """Return a picture of any supported format as WebP, with at most 800 pixels a side.
 
-    With text, letters stay sharp unless that takes too many bytes.
+    With `has_text`, the encoding is lossless, unless the result exceeds `MAX_SHARP_BYTES`.
     Raises: PreviewUnreadable.
     """
     image = _decode(body)
-    saved = _encode(image, sharp=True) if has_text else b""
-    if not 0 < len(saved) <= MAX_SHARP_BYTES:
-        saved = _encode(image, sharp=False)
-    return Picture(saved, image.width, image.height, sha256(saved).digest(), _look(image))
+    encoded = _encode(image, lossless=True) if has_text else b""
+    if not 0 < len(encoded) <= MAX_SHARP_BYTES:
+        encoded = _encode(image, lossless=False)
+    return Picture(
+        encoded, image.width, image.height, sha256(encoded).digest(), _difference_hash(image)
+    )
 
 
 def _decode(body: bytes) -> Image.Image:
     with open_picture(body, MAX_PIXELS) as file:
-        image = _on_white(file)
+        image = _flatten_on_white(file)
         image.thumbnail((LONGEST_SIDE, LONGEST_SIDE), Image.Resampling.LANCZOS)
     return image
 
 
 @contextmanager
 def open_picture(body: bytes, most_pixels: int) -> Iterator[Image.Image]:
-    """Lend a picture that is small enough to decode. Raises: PreviewUnreadable for any failure."""
-    has_many_parts = body.startswith(_JPEG) and max(map(body.count, _PARTS)) > MAX_PARTS
-    if len(body) > MAX_BYTES or has_many_parts:
+    """Open a picture if it is small enough to decode. Raises: PreviewUnreadable on failure."""
+    is_too_complex = (
+        body.startswith(_JPEG_MAGIC) and max(map(body.count, _JPEG_MARKERS)) > MAX_PARTS
+    )
+    if len(body) > MAX_BYTES or is_too_complex:
         raise PreviewUnreadable(_("Its picture is too large."))
     try:
         with Image.open(BytesIO(body), formats=_FORMATS) as file:  # reads only the header
@@ -71,27 +76,27 @@ def open_picture(body: bytes, most_pixels: int) -> Iterator[Image.Image]:
     raise PreviewUnreadable(_("Its picture is too large."))
 
 
-def _on_white(image: Image.Image) -> Image.Image:
+def _flatten_on_white(image: Image.Image) -> Image.Image:
     """Return the visible pixels in a new picture, without anything else from the file."""
-    paper = Image.new("RGB", image.size, "white")
+    canvas = Image.new("RGB", image.size, "white")
     if image.has_transparency_data:
         layer = image.convert("RGBA")
-        paper.paste(layer, mask=layer)
+        canvas.paste(layer, mask=layer)
     else:
-        paper.paste(image.convert("RGB"))
-    return paper
+        canvas.paste(image.convert("RGB"))
+    return canvas
 
 
-def _encode(image: Image.Image, *, sharp: bool) -> bytes:
+def _encode(image: Image.Image, *, lossless: bool) -> bytes:
     file = BytesIO()
-    image.save(file, "WEBP", lossless=sharp, quality=80)
+    image.save(file, "WEBP", lossless=lossless, quality=80)
     return file.getvalue()
 
 
-def _look(image: Image.Image) -> int:
-    """Return a bit for each of 64 places: whether it is darker than the place to its right."""
-    small = image.convert("L").resize(_LOOK_SIZE, Image.Resampling.LANCZOS)
+def _difference_hash(image: Image.Image) -> int:
+    """Return a signed 64-bit hash. Each bit says whether a cell is darker than the next one."""
+    small = image.convert("L").resize(_HASH_GRID, Image.Resampling.LANCZOS)
     rows = [small.crop((0, row, 9, row + 1)).tobytes() for row in range(8)]
     bits = (left < right for row in rows for left, right in pairwise(row))
-    look = sum(bit << place for place, bit in enumerate(bits))
-    return look - (look >> _HIGHEST_BIT << (_HIGHEST_BIT + 1))
+    unsigned = sum(bit << index for index, bit in enumerate(bits))
+    return unsigned - (unsigned >> _SIGN_BIT << (_SIGN_BIT + 1))

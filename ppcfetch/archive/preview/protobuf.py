@@ -1,56 +1,58 @@
-"""Texts in a protobuf message. Only known paths are read, whatever else the message contains."""
+"""A minimal protobuf reader that extracts strings by their field numbers, without a schema."""
 
 from collections.abc import Iterator
 
-_TEXT = 2
-"""The wire type of text and of messages inside a message."""
-_SIZES = {1: 8, 5: 4}
-"""Bytes of the wire types whose length is fixed."""
+_LENGTH_DELIMITED = 2
+"""The wire type of strings and nested messages."""
+_FIXED_SIZES = {1: 8, 5: 4}
+"""The size in bytes of each fixed-length wire type."""
 _MAX_VARINT_BYTES = 10
 _MAX_FIELDS = 1_000
-"""Of one message; whatever comes after them is left out."""
+"""Only this many fields of a message are read."""
 
 
 def texts(message: bytes, *path: int) -> list[str]:
-    """Return the texts at a path of field numbers; those after damage are left out."""
+    """Return the strings at a path of field numbers: ``15, 8`` is field 8 inside field 15."""
     return [value.decode("utf-8", "replace") for value in messages(message, *path)]
 
 
 def messages(message: bytes, *path: int) -> list[bytes]:
     """Return the inner messages at a path of field numbers."""
-    found = [message]
-    for wanted in path:
-        found = [value for one in found for number, value in _fields(one) if number == wanted]
-    return found
+    values = [message]
+    for field in path:
+        values = [
+            value for parent in values for number, value in _iter_fields(parent) if number == field
+        ]
+    return values
 
 
-def _fields(message: bytes) -> Iterator[tuple[int, bytes]]:
-    """Yield numbers and contents of texts and inner messages, up to the first damage."""
-    place = 0
+def _iter_fields(message: bytes) -> Iterator[tuple[int, bytes]]:
+    """Yield (number, content) for each length-delimited field, stopping at malformed data."""
+    offset = 0
     for _count in range(_MAX_FIELDS):
-        if place >= len(message):
+        if offset >= len(message):
             return
-        key, place = _varint(message, place)
-        kind = key & 7
-        if kind == 0:
-            _, place = _varint(message, place)
-        elif kind in _SIZES:
-            place += _SIZES[kind]
-        elif kind == _TEXT:
-            length, place = _varint(message, place)
-            if length > len(message) - place:
+        key, offset = _read_varint(message, offset)
+        wire_type = key & 7
+        if wire_type == 0:
+            _, offset = _read_varint(message, offset)
+        elif wire_type in _FIXED_SIZES:
+            offset += _FIXED_SIZES[wire_type]
+        elif wire_type == _LENGTH_DELIMITED:
+            length, offset = _read_varint(message, offset)
+            if length > len(message) - offset:
                 return
-            yield key >> 3, message[place : place + length]
-            place += length
+            yield key >> 3, message[offset : offset + length]
+            offset += length
         else:
             return
 
 
-def _varint(message: bytes, place: int) -> tuple[int, int]:
-    """Return the number at a place, and the place after it; damage ends the message."""
+def _read_varint(message: bytes, offset: int) -> tuple[int, int]:
+    """Return a varint and the offset after it, which is the message's end if it is malformed."""
     number = 0
-    for index, byte in enumerate(message[place : place + _MAX_VARINT_BYTES]):
+    for index, byte in enumerate(message[offset : offset + _MAX_VARINT_BYTES]):
         number |= (byte & 0x7F) << (7 * index)
         if byte < 0x80:  # noqa: PLR2004 - the highest bit says that another byte follows
-            return number, place + index + 1
+            return number, offset + index + 1
     return 0, len(message)

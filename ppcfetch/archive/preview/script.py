@@ -1,8 +1,8 @@
-"""Preview scripts: which ad a script would draw. It is read, never run.
+"""Extracts an ad from its preview script, the JavaScript that draws it. The script is never run.
 
-A script is a library of about 62 KB and one call that draws the ad, either from a page of HTML or
-from a picture. The library and the ad itself can contain text that looks like that call, but only
-the real one has strings in quotes that are not escaped.
+A script consists of a library of about 62 KB and one call that draws the ad from HTML or from a
+picture. The library and the ad can both contain text that resembles the call, but only the real
+call has unescaped quotes around its arguments.
 """
 
 import re
@@ -20,22 +20,24 @@ from ppcfetch.errors import PreviewGone, PreviewUnreadable
 from ppcfetch.words import _
 
 MAX_CALLS = 8
-"""How many texts that look like the call are examined, from the end of the script."""
+"""At most this many candidates for the draw call are examined, starting from the script's end."""
 
-_CALL = re.compile(r"previewservice\.insertPreview(Html|Image)Content\(\s*+(?=')")
-_COMMA = re.compile(r"\s*+,\s*+")
-_END = "previewservice.invokeResponseCallback("
-_LANGUAGE = re.compile(r'<html[^<>]{0,200}?\slang="([A-Za-z]{2,3}(?:-[A-Za-z0-9]{2,8}){0,3})"')
-_PLACE_OF_LANGUAGE = 2_048
+_DRAW_CALL_PATTERN = re.compile(r"previewservice\.insertPreview(Html|Image)Content\(\s*+(?=')")
+_COMMA_PATTERN = re.compile(r"\s*+,\s*+")
+_FINAL_CALLBACK = "previewservice.invokeResponseCallback("
+_LANGUAGE_PATTERN = re.compile(
+    r'<html[^<>]{0,200}?\slang="([A-Za-z]{2,3}(?:-[A-Za-z0-9]{2,8}){0,3})"'
+)
+_LANGUAGE_SEARCH_LENGTH = 2_048
 
 
 @dataclass(frozen=True, slots=True)
 class ScriptedAd:
-    """What a preview script would draw; only of a web page can both be unknown."""
+    """The ad that a preview draws. Both fields can be None only if the preview is a web page."""
 
     words: Words | None
     picture_url: str | None
-    """On a host of the archive; the ad's main picture or the poster of its video."""
+    """The ad's main picture or its video's poster, always on an allowed host."""
 
 
 def read_script(body: bytes) -> ScriptedAd:
@@ -44,52 +46,52 @@ def read_script(body: bytes) -> ScriptedAd:
     Raises: PreviewGone if the script draws nothing; PreviewUnreadable.
     """
     text = body.decode("utf-8", "replace")
-    kind, content = _last_call(text)
+    kind, content = _find_draw_call(text)
     if kind == "Image":
-        video = poster_of(content)
+        video_id = poster_of(content)
         if not is_picture(content):
             raise PreviewUnreadable(_("Its picture is not on a known host of the archive."))
-        return ScriptedAd(Words(video_id=video) if video else None, content)
-    return _read_page(content)
+        return ScriptedAd(Words(video_id=video_id) if video_id else None, content)
+    return _parse_html(content)
 
 
 def read_bundle(body: bytes) -> ScriptedAd:
-    """Return what can be read of an ad that is a web page; most draw themselves with scripts."""
+    """Parse a preview that is a web page. Most are drawn by scripts, so the result may be empty."""
     try:
-        return _read_page(body.decode("utf-8", "replace"))
+        return _parse_html(body.decode("utf-8", "replace"))
     except PreviewUnreadable:
         return ScriptedAd(None, None)
 
 
-def _last_call(text: str) -> tuple[str, str]:
-    """Return the kind of the last call that draws an ad, and what it draws."""
-    calls = deque(_CALL.finditer(text), maxlen=MAX_CALLS)
+def _find_draw_call(text: str) -> tuple[str, str]:
+    """Return the last draw call's kind ("Html" or "Image") and its HTML or picture URL."""
+    calls = deque(_DRAW_CALL_PATTERN.finditer(text), maxlen=MAX_CALLS)
     for call in reversed(calls):
-        # Ids of two elements of a page come first.
-        if (content := _argument(text, call.end(), 2)) is not None:
+        # The first two arguments are IDs of HTML elements.
+        if (content := _string_argument(text, call.end(), 2)) is not None:
             return call[1], unescape(content)
     if calls:
         raise PreviewUnreadable(_("Its preview is incomplete."))
-    if _END in text:
+    if _FINAL_CALLBACK in text:
         raise PreviewGone(_("The archive no longer shows this ad."))
     raise PreviewUnreadable(_("Its preview is in an unknown format."))
 
 
-def _argument(text: str, place: int, index: int) -> str | None:
-    """Return a string among the arguments that begin at a place, or None if one is missing."""
-    for left in range(index, -1, -1):
-        string = STRING.match(text, place)
-        comma = string and _COMMA.match(text, string.end())
+def _string_argument(text: str, offset: int, index: int) -> str | None:
+    """Return string argument `index` of the argument list at `offset`; None if it is malformed."""
+    for to_skip in range(index, -1, -1):
+        string = STRING.match(text, offset)
+        comma = string and _COMMA_PATTERN.match(text, string.end())
         if not string or not comma:
             return None
-        if not left:
+        if not to_skip:
             return string[1]
-        place = comma.end()
+        offset = comma.end()
     return None
 
 
-def _read_page(html: str) -> ScriptedAd:
-    """Return the ad that a page of HTML shows."""
+def _parse_html(html: str) -> ScriptedAd:
+    """Try the parser for each kind of ad in turn. Raises: PreviewUnreadable if none matches."""
     with_picture = read_display_ad(html) or read_shopping_ad(html)
     words, picture = with_picture or (read_text_ad(html) or Words(), None)
     if words == Words() and not picture:
@@ -98,5 +100,5 @@ def _read_page(html: str) -> ScriptedAd:
         if not picture:
             raise PreviewUnreadable(_("Its preview is in an unknown format."))
         return ScriptedAd(None, picture)
-    language = _LANGUAGE.search(html, 0, _PLACE_OF_LANGUAGE)
+    language = _LANGUAGE_PATTERN.search(html, 0, _LANGUAGE_SEARCH_LENGTH)
     return ScriptedAd(replace(words, language=language[1]) if language else words, picture)

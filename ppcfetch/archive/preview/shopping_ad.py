@@ -1,4 +1,4 @@
-"""Shopping ads: picture, title and shop are a list in an attribute of their page."""
+"""Parses shopping ads, whose preview HTML lists picture, title and shop in a `data-p` attribute."""
 
 import re
 from html import unescape
@@ -10,23 +10,23 @@ from ppcfetch.archive.preview.strangers import words
 
 MAX_LISTS = 20
 
-_LIST = re.compile(r'data-p="%\.@\.(\[[^"]{1,4000}+)"')
-"""``%.@.`` stands for an opening bracket; what follows it is JSON with entities."""
+_DATA_LIST_PATTERN = re.compile(r'data-p="%\.@\.(\[[^"]{1,4000}+)"')
+"""``%.@.`` stands for an opening bracket; the rest is HTML-escaped JSON."""
 
 
 def read_shopping_ad(html: str) -> tuple[Words, str] | None:
-    """Return the words of the ad and the URL of its picture, or None if this is something else."""
-    for count, found in enumerate(_LIST.finditer(html)):
+    """Return the ad's text and picture URL, or None if the HTML is not a shopping ad."""
+    for count, attribute in enumerate(_DATA_LIST_PATTERN.finditer(html)):
         if count == MAX_LISTS:
             break
-        match _read_list(found[1]):
+        match _parse_list(attribute[1]):
             case [[str(picture), str(title), *others], *_] if is_picture(picture) and words(title):
                 shop = next((name for name in others if isinstance(name, str)), None)
                 return Words(headline=words(title), business=words(shop)), picture
     return None
 
 
-def _read_list(text: str) -> object:
+def _parse_list(text: str) -> object:
     try:
         return loads("[" + unescape(text))
     except (ValueError, RecursionError):

@@ -1,4 +1,4 @@
-"""Words and links that strangers wrote, made safe to store and to show as text."""
+"""Sanitises untrusted text and links from ads, so that they are safe to store and show as text."""
 
 import re
 from urllib.parse import urlsplit
@@ -10,25 +10,25 @@ from ppcfetch.errors import InvalidDomain
 MAX_LENGTH = 1_000
 MAX_LINK_LENGTH = 2_000
 
-_HIDDEN = re.compile(
-    # Zero-width letters and marks of direction; Persian and emoji need \u200c and \u200d.
+_INVISIBLE_PATTERN = re.compile(
+    # Zero-width and direction marks, except \u200c and \u200d, which Persian and emoji need.
     "[\u00ad\u061c\u180e\u200b\u200e\u200f\u202a-\u202e\u2060-\u206f\ufeff\ufff9-\ufffb]"
 )
-_CONTROL = re.compile("[\x00-\x1f\x7f-\x9f]")
-_PRIVATE = (".local", ".localhost", ".internal", ".lan", ".home.arpa")
-"""Endings of names that mean something only within a network."""
+_CONTROL_PATTERN = re.compile("[\x00-\x1f\x7f-\x9f]")
+_PRIVATE_SUFFIXES = (".local", ".localhost", ".internal", ".lan", ".home.arpa")
+"""Host names with these suffixes resolve only within a private network."""
 
 
 def words(text: str | None) -> str | None:
     """Return a text on one line, without invisible characters, or None if nothing is left."""
     if not text:
         return None
-    plain = _HIDDEN.sub("", join_halves(text[: 2 * MAX_LENGTH]))
-    return " ".join(_CONTROL.sub(" ", plain).split())[:MAX_LENGTH].strip() or None
+    visible = _INVISIBLE_PATTERN.sub("", join_halves(text[: 2 * MAX_LENGTH]))
+    return " ".join(_CONTROL_PATTERN.sub(" ", visible).split())[:MAX_LENGTH].strip() or None
 
 
 def web_link(text: str | None) -> str | None:
-    """Return a link to a public website, or None if it is anything else."""
+    """Return the text if it is an http(s) URL of a public website, otherwise None."""
     link = (text or "").strip()
     if not link or len(link) > MAX_LINK_LENGTH or not link.isprintable() or " " in link:
         return None
@@ -38,6 +38,6 @@ def web_link(text: str | None) -> str | None:
         DomainName.parse(f"//{host}")
     except (ValueError, InvalidDomain):
         return None
-    is_public = "." in host and not host.endswith(_PRIVATE)
-    is_honest = port != 0 and "@" not in parts.netloc and "\\" not in link
-    return link if parts.scheme in {"http", "https"} and is_public and is_honest else None
+    is_public = "." in host and not host.endswith(_PRIVATE_SUFFIXES)
+    is_unambiguous = port != 0 and "@" not in parts.netloc and "\\" not in link
+    return link if parts.scheme in {"http", "https"} and is_public and is_unambiguous else None

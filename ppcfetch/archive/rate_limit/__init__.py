@@ -1,4 +1,5 @@
-"""How often each egress may ask the archive: shared by all workers, or alone without Redis.
+"""Rate limiters for requests to the ad archive.
 
-Start at `shared`.
+Start at `shared`, which coordinates all workers through Redis; `local` is its fallback. `polite`
+adds long cooldowns and a daily budget, and `billed` adds a paid provider's quota.
 """

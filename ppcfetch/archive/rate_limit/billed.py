@@ -1,4 +1,4 @@
-"""The rate limit of a provider: its account sets the pace, and how many searches are left."""
+"""The rate limiter for paid providers, whose plan sets the rate and the number of searches left."""
 
 from collections.abc import Callable
 from contextlib import suppress
@@ -29,12 +29,12 @@ from ppcfetch.errors import (
 from ppcfetch.infrastructure.database.engine import Engine, translated
 from ppcfetch.pool import Pool
 
-_RETRY = timedelta(minutes=1)
-"""A hold can end at any time, such as after a payment."""
+_RETRY_DELAY = timedelta(minutes=1)
+"""The quota is rechecked this often, since searches may resume at any time, say after a payment."""
 
 
 class BilledRateLimiter(PoliteRateLimiter):
-    """The protocol `RateLimiter` for the searches of a provider; threads can share it."""
+    """A thread-safe `RateLimiter` that grants permits only while the provider's quota allows."""
 
     def acquire(self, pool: Pool) -> Permit | timedelta:
         """Return a permit, or how long to wait. `permits.meter` counts the search."""
@@ -43,22 +43,22 @@ class BilledRateLimiter(PoliteRateLimiter):
                 quota = read_quota(connection)
         except DatabaseUnavailable:
             return WITHOUT_DATABASE
-        return _RETRY if quota is None or quota.hold() else super().acquire(pool)
+        return _RETRY_DELAY if quota is None or quota.hold() else super().acquire(pool)
 
     def failed(self, permit: Permit, error: Retryable) -> timedelta | None:
-        """Report a failed call. A refusal is no block: its job asks again, and waits in line."""
+        """Report a failed call. A provider's refusal causes no cooldown; the job queues again."""
         if isinstance(error, NeedsConsent | AllowanceUsed):
-            return None  # the meter's limits say nothing about the egress
+            return None  # our own spending limits say nothing about the connection
         if not isinstance(error, ProviderRefused):
             return super().failed(permit, error)
         self.succeeded(permit)
         with suppress(DatabaseUnavailable):
-            _note(self._database, error)
+            _record_refusal(self._database, error)
         return NO_TIME
 
 
 def update_quota(database: Engine, read: Callable[[], Account], *, force: bool = False) -> None:
-    """Read the provider's account if no worker has lately; that is free.
+    """Poll the provider's account with `read` (a free request), unless a worker did so recently.
 
     Raises: DatabaseUnavailable, and the errors of `read` other than a refusal.
     """
@@ -68,13 +68,13 @@ def update_quota(database: Engine, read: Callable[[], Account], *, force: bool =
     try:
         account = read()
     except ProviderRefused as refusal:
-        _note(database, refusal)
+        _record_refusal(database, refusal)
         return
     with translated(), database.begin() as connection:
         note_account(connection, account)
 
 
-def _note(database: Engine, refusal: ProviderRefused) -> None:
+def _record_refusal(database: Engine, refusal: ProviderRefused) -> None:
     hold = Hold.USED_UP
     if isinstance(refusal, KeyRefused):
         hold = Hold.KEY

@@ -1,7 +1,9 @@
-"""The rate limit with a memory: long rests after blocks, and the daily budget.
+"""Adds long cooldowns and a daily request budget to the Redis rate limiter for the ad archive.
 
-Redis spaces the requests. Each one that it allows is then checked against PostgreSQL, so neither a
-restart nor an emptied Redis ends a rest or refills the budget.
+When the archive blocks an egress (a proxy, or the direct connection), the egress cools down. One
+trial request then tests whether the block is over. Cooldowns and the budget are stored in
+PostgreSQL and checked for each request that Redis allows, so they survive restarts and Redis
+losses.
 """
 
 from contextlib import suppress
@@ -33,127 +35,139 @@ from ppcfetch.infrastructure.database.engine import Engine, translated
 from ppcfetch.pool import Pool
 
 WITHOUT_DATABASE = timedelta(seconds=2)
-"""No request is sent while nobody can tell whether it is allowed."""
+"""The retry delay while the database is down. No request is sent without checking the limits."""
 RECHECK_SECONDS = 300.0
-"""How long a spent budget is believed without asking."""
-_END_OUTAGE_EVERY_SECONDS = 2.0
-"""Any process may have noted an outage, but no rest is shorter than this."""
+"""An exhausted budget is cached for this long before the database is queried again."""
+_END_OUTAGE_INTERVAL_SECONDS = 2.0
+"""Successes clear the outage record this often. Any process may have written one, but no cooldown
+is shorter than this."""
 
 
 class PoliteRateLimiter:
-    """The protocol `RateLimiter` for one lane; threads can share it."""
+    """A thread-safe `RateLimiter` for one lane: searches, pictures or scripts."""
 
     def __init__(
         self, spacing: RedisRateLimiter, database: Engine, lane: Lane, plan: Plan, *, clock: Clock
     ) -> None:
-        self._spacing = spacing
+        self._redis_limiter = spacing
         self._database = database
         self._lane = lane
-        self._plan = plan
+        self._limits = plan
         self._clock = clock
         self._outage_ended_at = -inf
-        self._trials: set[str] = set()
-        self._spent: dict[Pool, tuple[float, float]] = {}
-        """When the budget was found spent, and for how many seconds."""
+        self._egresses_on_trial: set[str] = set()
+        self._exhausted_budgets: dict[Pool, tuple[float, float]] = {}
+        """For each pool: (when its budget was found exhausted, seconds from then until reset)."""
 
     def acquire(self, pool: Pool) -> Permit | timedelta:
         """Count a call and return its permit, or return how long to wait."""
-        if not (self._plan.first_rest or self._plan.per_day or self._plan.is_billed):
-            return self._spacing.acquire(pool)
-        if spent := self._spent.get(pool):
-            age = self._clock.monotonic() - spent[0]
-            if age < min(spent[1], RECHECK_SECONDS):
-                return timedelta(seconds=spent[1] - age)
-        while isinstance(permit := self._spacing.acquire(pool), Permit):
+        if not (self._limits.first_rest or self._limits.per_day or self._limits.is_billed):
+            return self._redis_limiter.acquire(pool)
+        if exhausted := self._exhausted_budgets.get(pool):
+            age = self._clock.monotonic() - exhausted[0]
+            if age < min(exhausted[1], RECHECK_SECONDS):
+                return timedelta(seconds=exhausted[1] - age)
+        # If Redis picks an egress that is still blocked, restore its cooldown and try another.
+        while isinstance(permit := self._redis_limiter.acquire(pool), Permit):
             try:
-                standing, budget_wait = self._admit(permit.egress, pool)
+                status, budget_wait = self._check_blocks_and_budget(permit.egress, pool)
             except DatabaseUnavailable:
                 return WITHOUT_DATABASE
             if budget_wait:
-                self._spent[pool] = self._clock.monotonic(), budget_wait.total_seconds()
+                self._exhausted_budgets[pool] = self._clock.monotonic(), budget_wait.total_seconds()
                 return budget_wait
-            if self._plan.first_rest:
-                self._spacing.impose(permit.egress, standing.rest, standing.factor, standing.reason)
-            if not standing.rest:
+            if self._limits.first_rest:
+                self._redis_limiter.impose(permit.egress, status.rest, status.factor, status.reason)
+            if not status.rest:
                 break
         return permit
 
     def succeeded(self, permit: Permit) -> None:
-        """Report an answered call; after a rest, that ends the block or the outage."""
+        """Report a successful call, which ends any outage and, after a trial, lifts the block."""
         if self.is_on_trial(permit.egress):
-            self._trials.discard(permit.egress)
+            self._egresses_on_trial.discard(permit.egress)
             with suppress(DatabaseUnavailable), translated(), self._database.begin() as connection:
                 lift_block(connection, permit.egress, of_previews=self._lane.is_preview)
-        self._spacing.succeeded(permit)
-        if (now := self._clock.monotonic()) - self._outage_ended_at >= _END_OUTAGE_EVERY_SECONDS:
+        self._redis_limiter.succeeded(permit)
+        if (now := self._clock.monotonic()) - self._outage_ended_at >= _END_OUTAGE_INTERVAL_SECONDS:
             self._outage_ended_at = now
             with suppress(DatabaseUnavailable), translated(), self._database.begin() as connection:
                 end_outage(connection, self._lane)
 
     def failed(self, permit: Permit, error: Retryable) -> timedelta | None:
-        """Report a failed call; if its egress rests, return the time until any egress is free."""
-        self._trials.discard(permit.egress)
-        first, egress, of_previews = self._plan.first_rest, permit.egress, self._lane.is_preview
+        """Report a failure. Return the wait for a free egress, or None if this one stays usable."""
+        self._egresses_on_trial.discard(permit.egress)
+        first, egress, of_previews = self._limits.first_rest, permit.egress, self._lane.is_preview
         if first is None or not is_refusal(error):
             return self._back_off(permit, error)
-        asked, reason = error.retry_after or NO_TIME, str(error)[:MAX_REASON_LENGTH]
-        standing = Standing(max(first, asked), 0.5)
+        delay, reason = error.retry_after or NO_TIME, str(error)[:MAX_REASON_LENGTH]
+        # The fallback if the database is down: the first cooldown, then half the rate.
+        status = Standing(max(first, delay), 0.5)
         with suppress(DatabaseUnavailable), translated(), self._database.begin() as connection:
             note_block(
-                connection, egress, of_previews=of_previews, first=first, asked=asked, reason=reason
+                connection, egress, of_previews=of_previews, first=first, asked=delay, reason=reason
             )
             now = database_time(connection)
-            standing = read_standings(connection, now, of_previews=of_previews)[egress]
-        seconds = round(standing.rest.total_seconds())
+            status = read_standings(connection, now, of_previews=of_previews)[egress]
+        seconds = round(status.rest.total_seconds())
         structlog.get_logger().warning(
             "egress.blocked", egress=egress, lane=self._lane, rest_seconds=seconds, reason=reason
         )
-        self._spacing.impose(egress, standing.rest, standing.factor, reason)
-        return self._spacing.failed(permit, ArchiveBlocked(reason, retry_after=standing.rest))
+        self._redis_limiter.impose(egress, status.rest, status.factor, reason)
+        return self._redis_limiter.failed(permit, ArchiveBlocked(reason, retry_after=status.rest))
 
     def suspect(self, permit: Permit, error: ArchiveUnreadable) -> None:
-        """Rest the egress of an unreadable answer, if there is another one to use."""
-        self._spacing.suspect(permit, error)
+        """Cool down an egress that gave an unparsable response, unless it is the only egress."""
+        self._redis_limiter.suspect(permit, error)
 
     def charge(self, egress: str) -> None:
-        """Count a request that had to follow another at once; the next ones wait for it."""
-        self._spacing.charge(egress)
-        if self._plan.per_day:
+        """Count a follow-up request that was sent without a permit, delaying later requests."""
+        self._redis_limiter.charge(egress)
+        if self._limits.per_day:
             with suppress(DatabaseUnavailable), translated(), self._database.begin() as connection:
                 count_request(connection, database_time(connection))
 
     def is_on_trial(self, egress: str) -> bool:
-        """Return whether this process is finding out if a block is over."""
-        return egress in self._trials
+        """Return whether this process is sending the egress's trial request."""
+        return egress in self._egresses_on_trial
 
     def _back_off(self, permit: Permit, error: Retryable) -> timedelta | None:
-        """Report a failure that is no block, and note an outage if no egress is left."""
-        if rest := self._spacing.failed(permit, error):
+        """Apply the ordinary short backoff, and record an outage if no egress remains usable."""
+        if cooldown := self._redis_limiter.failed(permit, error):
             self._outage_ended_at = -inf
             with suppress(DatabaseUnavailable), translated(), self._database.begin() as connection:
-                note_outage(connection, self._lane, error, rest)
-        return rest
+                note_outage(connection, self._lane, error, cooldown)
+        return cooldown
 
-    def _admit(self, egress: str, pool: Pool) -> tuple[Standing, timedelta]:
-        """Return how an egress stands, and how long the budget makes the request wait."""
-        plan, of_previews, trial = self._plan, self._lane.is_preview, self._spacing.trial
+    def _check_blocks_and_budget(self, egress: str, pool: Pool) -> tuple[Standing, timedelta]:
+        """Return the egress's block status, and the wait for the daily budget (zero if none).
+
+        The request is counted, and any trial reserved, only if the request may be sent now.
+        """
+        limits, of_previews, trial_timeout = (
+            self._limits,
+            self._lane.is_preview,
+            self._redis_limiter.trial,
+        )
         with translated(), self._database.connect() as connection:
             now = database_time(connection)
-            known = (
-                read_standings(connection, now, of_previews=of_previews) if plan.first_rest else {}
+            statuses = (
+                read_standings(connection, now, of_previews=of_previews)
+                if limits.first_rest
+                else {}
             )
-            standing = known.get(egress, Standing())
-            if standing.rest:
-                return standing, NO_TIME
-            if standing.needs_trial and not claim_trial(
-                connection, egress, of_previews=of_previews, trial=trial
+            status = statuses.get(egress, Standing())
+            if status.rest:
+                return status, NO_TIME
+            if status.needs_trial and not claim_trial(
+                connection, egress, of_previews=of_previews, trial=trial_timeout
             ):
-                return Standing(trial, standing.factor, reason=standing.reason), NO_TIME
-            if plan.per_day and not count_request(
-                connection, now, plan.allowance(self._lane, pool)
+                return Standing(trial_timeout, status.factor, reason=status.reason), NO_TIME
+            if limits.per_day and not count_request(
+                connection, now, limits.allowance(self._lane, pool)
             ):
-                return standing, next_midnight(now) - now
+                return status, next_midnight(now) - now
             connection.commit()
-        if standing.needs_trial:
-            self._trials.add(egress)
-        return standing, NO_TIME
+        if status.needs_trial:
+            self._egresses_on_trial.add(egress)
+        return status, NO_TIME

@@ -1,11 +1,12 @@
-"""The rate limit shared by all workers: each egress has a token bucket and a circuit breaker.
+"""The Redis rate limiter that all workers share for their requests to the ad archive.
 
-While Redis is unavailable, each process limits itself to its share of the rate. Searches at a
-provider wait instead.
+Each egress (a proxy, or the direct connection) has a token bucket and a circuit breaker,
+implemented in Lua scripts. While Redis is unavailable, each process limits itself to its part of
+the rate, except that searches at a paid provider wait.
 
-Redis only spaces requests. PostgreSQL remembers blocks and the daily budget, for a short
-transaction per request, because our own requests would prolong a forgotten block. Picking an egress
-takes linear time, which does not suit hundreds of proxies.
+Redis only spaces requests. `polite` stores blocks and the daily budget in PostgreSQL, at the cost
+of a short transaction per request, because our requests would prolong a forgotten block. Picking an
+egress takes linear time, which does not suit hundreds of proxies.
 """
 
 from collections.abc import Callable, Iterable, Sequence
@@ -35,71 +36,74 @@ from ppcfetch.infrastructure.redis.scripts import RATE_LIMIT, Argument, Scripts
 from ppcfetch.pool import Pool
 
 CACHED_SECONDS = 0.1
+"""Without a rate limit, Redis is skipped for this long after it reports all egresses healthy."""
 RETRY_SECONDS = 5.0
 MIN_PART = 1 / 64
+"""Throttling never slows an egress below this fraction of the full rate."""
 HEADROOM = 0.25
 MAX_REASON_LENGTH = 200
 NO_TIME = timedelta(0)
-_RETRY = timedelta(seconds=RETRY_SECONDS)
+_RETRY_DELAY = timedelta(seconds=RETRY_SECONDS)
 
 
 @dataclass(frozen=True, slots=True)
 class RateRules:
-    """How an egress reacts to failures, and which bursts it allows."""
+    """Settings for the token buckets and circuit breakers. A "rest" is an egress's cooldown."""
 
     throttled_rest: timedelta = timedelta(seconds=5)
-    """The first rest after being throttled or blocked; each further one is twice as long."""
+    """The first cooldown after being throttled or blocked. It doubles with each repeat."""
     failed_rest: timedelta = timedelta(seconds=2)
-    """The same after failures in a row."""
+    """The first cooldown after `failures` consecutive failures. It doubles likewise."""
     longest_rest: timedelta = timedelta(minutes=3)
     longest_asked: timedelta = timedelta(days=1)
-    """The longest rest that the archive can ask for."""
+    """The upper limit for a cooldown that an error requests with `retry_after`."""
     trial: timedelta = TRIAL
-    """After a rest, one call tries the egress; after this time another call may."""
+    """After a cooldown, one trial call tests the egress. Another may start after this timeout."""
     suspected_rest: timedelta = timedelta(seconds=30)
-    """After an unreadable answer; longer than its job waits, so that it uses another egress."""
+    """The cooldown after an unparsable response. It outlasts the job's retry delay, so that the
+    retry uses another egress."""
     failures: int = 5
-    """How many calls in a row can fail before the egress rests."""
+    """The number of consecutive failures that starts a cooldown."""
     recovery: float = 0.01
-    """Being throttled halves the rate; each success gives back this part of the full rate."""
+    """Being throttled halves the rate; each success restores this fraction of the full rate."""
     burst: float | None = None
-    """How many calls a bucket holds; None for the number of `burst_of`."""
+    """The capacity of a bucket, in calls; None to derive it with `burst_of`."""
     reserve: float = 0.25
-    """The part of a full bucket that bulk jobs leave to interactive ones."""
+    """The fraction of a full bucket that bulk jobs leave to interactive ones."""
     bulk_share: float = 0.1
-    """Without effect: `ppcfetch.fetching.permits.rule` gives background work its share."""
+    """Unused: `ppcfetch.fetching.permits.rule` gives background work its share."""
     starts_full: bool = False
-    """Whether an egress that was never used allows a burst at once."""
+    """Whether a new egress starts with a full bucket."""
 
     def reserve_at(self, rate_per_second: float) -> float:
         """Return how many calls bulk jobs leave in a bucket."""
         burst = self.burst or burst_of(rate_per_second)
-        # Below the brim, or what accrues while a bulk job is on its way would be lost.
-        most = burst - 1 - min((burst - 1) / 4, HEADROOM)
-        return min(max(1.0, burst * self.reserve), most)
+        # Leave headroom, or tokens that accrue before a bulk job makes its call would overflow.
+        max_reserve = burst - 1 - min((burst - 1) / 4, HEADROOM)
+        return min(max(1.0, burst * self.reserve), max_reserve)
 
     def first_rest(self, error: Retryable) -> timedelta:
-        """Return the length of the first rest after this error."""
+        """Return the length of the first cooldown after this error."""
         is_refused = isinstance(error, ArchiveThrottled | ArchiveBlocked)
         return self.throttled_rest if is_refused else self.failed_rest
 
 
 @dataclass(frozen=True, slots=True)
 class Free:
-    """What a pool could have now, over all egresses."""
+    """The permits that a worker pool could acquire now, across all egresses."""
 
     permits: int
     wait: timedelta
-    """Until there is one."""
+    """The time until a permit is available."""
 
 
 def burst_of(rate_per_second: float) -> float:
-    """Return how many calls a bucket holds: one second's, but at least two."""
+    """Return the default bucket capacity: one second's worth of calls, but at least two."""
     return max(2.0, rate_per_second)
 
 
 class RedisRateLimiter:
-    """The protocol `RateLimiter` for the egresses of one process; threads can share it."""
+    """A thread-safe `RateLimiter` for the egresses of one process."""
 
     def __init__(  # noqa: PLR0913 - all but two are named
         self,
@@ -113,13 +117,13 @@ class RedisRateLimiter:
         rules: RateRules | None = None,
         read_limits: Callable[[], tuple[float | None, RateRules]] | None = None,
     ) -> None:
-        """Prepare the rate limit.
+        """Set up the limiter.
 
         Args:
-            rate_per_second: of each egress; None means no limit except for the breakers.
-            asker: a name that this process keeps after a restart.
-            read_limits: returns the current rate and rules, if they can change. While it returns no
-                rate, it is asked for each call.
+            rate_per_second: the limit for each egress. With None, only the circuit breakers apply.
+            asker: a name for this process that is stable across restarts.
+            read_limits: returns the current rate and rules, if they can change. The result is
+                cached briefly, unless it has no rate.
         """
         self._scripts = Scripts(client, RATE_LIMIT)
         self._keys = keys
@@ -127,54 +131,56 @@ class RedisRateLimiter:
         self._rate = rate_per_second
         self._rules = rules or RateRules()
         self._clock = clock
-        self._asker = asker
+        self._process_name = asker
         self._local = LocalRateLimiter(egresses, rate_per_second, clock)
         self._lock = Lock()
-        self._free_until = -1.0
-        self._retry_at = -1.0
-        self._is_clean = False
+        self._healthy_until = -1.0
+        self._retry_redis_at = -1.0
+        self._is_healthy = False
         self._read_limits = read_limits
-        self._limits_until = -1.0
+        self._limits_expire_at = -1.0
         self._knows_limits = read_limits is None
 
     @property
     def trial(self) -> timedelta:
-        """How long one call that tries an egress keeps all others waiting."""
+        """How long a trial call may keep other calls to its egress waiting."""
         return self._rules.trial
 
     def acquire(self, pool: Pool) -> Permit | timedelta:
         """Count a call and return its permit, or return how long to wait.
 
-        An egress that has to be tried comes first, then the one with the most calls left.
+        An egress that is due for a trial call is preferred, then the one with the most tokens.
         """
         if not self._update_limits():
-            return _RETRY
-        if self._rate is None and self._clock.monotonic() < self._free_until:
+            return _RETRY_DELAY
+        if self._rate is None and self._clock.monotonic() < self._healthy_until:
             return Permit(self._egresses[self._random_index(len(self._egresses))])
-        awake = self._local.awake()
-        rest = self._local.rest()
-        if not awake:
-            return rest or NO_TIME
-        keys = [self._keys.paces, self._keys.askers, *map(self._keys.pace, awake)]
-        first = self._random_index(len(awake))
-        reply = self._run("acquire", keys, [*self._bucket(pool), str(pool), self._asker, first])
+        available = self._local.awake()
+        cooldown = self._local.rest()
+        if not available:
+            return cooldown or NO_TIME
+        keys = [self._keys.paces, self._keys.askers, *map(self._keys.pace, available)]
+        start = self._random_index(len(available))
+        reply = self._run_script(
+            "acquire", keys, [*self._bucket_arguments(pool), str(pool), self._process_name, start]
+        )
         if reply is None:
-            # One process alone cannot keep to limits that span an hour.
-            return _RETRY if self._read_limits else self._local.acquire()
-        wait_ms, number, is_clean, askers = reply
-        self._local.shared_by(askers)
-        self._set_clean(is_clean=bool(is_clean) and rest is None)
+            # A single process cannot enforce a provider's hourly limit, so it waits for Redis.
+            return _RETRY_DELAY if self._read_limits else self._local.acquire()
+        wait_ms, index, is_healthy, process_count = reply
+        self._local.shared_by(process_count)
+        self._cache_health(is_healthy=bool(is_healthy) and cooldown is None)
         if not wait_ms:
-            return Permit(awake[number])
+            return Permit(available[index])
         wait = timedelta(milliseconds=wait_ms)
-        return wait if rest is None else min(wait, rest)
+        return wait if cooldown is None else min(wait, cooldown)
 
     def free(self) -> dict[Pool, Free] | None:
-        """Return what each pool could acquire, or None without Redis or the limits."""
+        """Return what each pool could acquire; None if Redis is down or the limits are unknown."""
         if not self._update_limits():
             return None
         keys = list(map(self._keys.pace, self._egresses))
-        reply = self._run("free", keys, self._bucket(Pool.BULK))
+        reply = self._run_script("free", keys, self._bucket_arguments(Pool.BULK))
         if reply is None:
             return None
         return {
@@ -183,113 +189,115 @@ class RedisRateLimiter:
         }
 
     def note_waiting(self, pools: Iterable[Pool]) -> None:
-        """Tell the alarms that these pools wait for the rate, as a refused `acquire` does."""
-        self._run("waited", [self._keys.pace(self._egresses[0])], list(map(str, pools)))
+        """Record for the alarms that these pools are waiting, as a refused `acquire` does."""
+        self._run_script("waited", [self._keys.pace(self._egresses[0])], list(map(str, pools)))
 
     def succeeded(self, permit: Permit) -> None:
-        """Report an answered call: the rate recovers slowly and the breaker closes."""
+        """Report a successful call: the rate recovers slowly and the circuit breaker closes."""
         self._local.succeeded(permit.egress)
-        if not self._is_clean:
+        if not self._is_healthy:
             keys = [self._keys.paces, self._keys.pace(permit.egress)]
-            self._run("succeeded", keys, [self._rules.recovery])
+            self._run_script("succeeded", keys, [self._rules.recovery])
 
     def failed(self, permit: Permit, error: Retryable) -> timedelta | None:
         """Report a failed call; return None if its egress can still be used.
 
-        Otherwise the egress rests. Return the time until any egress is free.
+        Otherwise the egress cools down. Return the time until any egress is free.
         """
-        self._set_clean(is_clean=False)
-        own = permit.egress
-        asked = min(max(error.retry_after or NO_TIME, NO_TIME), self._rules.longest_asked)
-        others = [egress for egress in self._egresses if egress != own]
-        keys = [self._keys.paces, *map(self._keys.pace, [own, *others])]
-        reply = self._run("failed", keys, self._failure_arguments(error, asked))
+        self._cache_health(is_healthy=False)
+        failed_egress = permit.egress
+        delay = min(max(error.retry_after or NO_TIME, NO_TIME), self._rules.longest_asked)
+        others = [egress for egress in self._egresses if egress != failed_egress]
+        keys = [self._keys.paces, *map(self._keys.pace, [failed_egress, *others])]
+        reply = self._run_script("failed", keys, self._failure_arguments(error, delay))
         if reply is None:
             is_refused = isinstance(error, ArchiveThrottled | ArchiveBlocked)
-            rest = max(asked, self._rules.first_rest(error) if is_refused else NO_TIME) or None
-            until = self._local.failed(own, rest)
-            return None if rest is None else until
-        until_ms, rest_ms = reply
-        rest = timedelta(milliseconds=rest_ms) if rest_ms else None
-        # If Redis has lost its data, only this process knows that another egress rests.
-        until = self._local.failed(own, rest)
-        return None if rest is None else max(timedelta(milliseconds=until_ms), until)
+            cooldown = max(delay, self._rules.first_rest(error) if is_refused else NO_TIME) or None
+            wait = self._local.failed(failed_egress, cooldown)
+            return None if cooldown is None else wait
+        wait_ms, cooldown_ms = reply
+        cooldown = timedelta(milliseconds=cooldown_ms) if cooldown_ms else None
+        # If Redis has lost its data, only this process knows of other egresses' cooldowns.
+        wait = self._local.failed(failed_egress, cooldown)
+        return None if cooldown is None else max(timedelta(milliseconds=wait_ms), wait)
 
     def suspect(self, permit: Permit, error: ArchiveUnreadable) -> None:
-        """Rest the egress of an unreadable answer, if there is another one to use."""
+        """Cool down an egress that gave an unparsable response, unless it is the only egress."""
         if len(self._egresses) == 1:
             self.succeeded(permit)
         else:
-            rest = self._rules.suspected_rest
-            self.failed(permit, ProxyFailed(str(error), retry_after=rest))
+            cooldown = self._rules.suspected_rest
+            self.failed(permit, ProxyFailed(str(error), retry_after=cooldown))
 
     def impose(self, egress: str, rest: timedelta, factor: float, reason: str) -> None:
-        """Let an egress rest at least this long, and set the part of the rate that it may use."""
+        """Cool an egress down for at least `rest`, and limit it to `factor` times the full rate."""
         if rest:
-            self._set_clean(is_clean=False)
+            self._cache_health(is_healthy=False)
             self._local.failed(egress, rest)
-        self._run("impose", [self._keys.pace(egress)], [_ms(rest), factor, reason])
+        self._run_script("impose", [self._keys.pace(egress)], [_ms(rest), factor, reason])
 
     def forget(self) -> None:
-        """Forget all buckets and rests, which were those of another source."""
-        self._run("forget", [self._keys.paces, *map(self._keys.pace, self._egresses)], [])
+        """Reset all buckets and cooldowns in Redis, after a switch to another source of ads."""
+        self._run_script("forget", [self._keys.paces, *map(self._keys.pace, self._egresses)], [])
 
     def charge(self, egress: str) -> None:
         """Count a call that was made without a permit."""
         if self._update_limits() and self._rate:
-            self._run("charge", [self._keys.pace(egress)], self._bucket(Pool.INTERACTIVE)[:2])
+            self._run_script(
+                "charge", [self._keys.pace(egress)], self._bucket_arguments(Pool.INTERACTIVE)[:2]
+            )
 
     def _update_limits(self) -> bool:
-        """Read limits that can change; return whether they are known, as a bucket needs them."""
-        is_current = self._knows_limits and self._clock.monotonic() < self._limits_until
+        """Reload the rate and rules if they are stale; return whether they are known."""
+        is_current = self._knows_limits and self._clock.monotonic() < self._limits_expire_at
         if self._read_limits and not (is_current and self._rate):
-            self._limits_until = self._clock.monotonic() + RETRY_SECONDS
+            self._limits_expire_at = self._clock.monotonic() + RETRY_SECONDS
             with suppress(DatabaseUnavailable):
                 self._rate, self._rules = self._read_limits()
                 self._knows_limits = True
         return self._knows_limits
 
-    def _bucket(self, pool: Pool) -> list[Argument]:
-        """Return what the scripts need to know about a pool's use of a bucket."""
+    def _bucket_arguments(self, pool: Pool) -> list[Argument]:
         rate, rules = self._rate or 0.0, self._rules
         reserve = rules.reserve_at(rate) if pool is Pool.BULK else 0.0
         burst = rules.burst or burst_of(rate)
         return [rate, burst, reserve, int(rules.starts_full), _ms(rules.trial)]
 
-    def _failure_arguments(self, error: Retryable, asked: timedelta) -> list[Argument]:
+    def _failure_arguments(self, error: Retryable, delay: timedelta) -> list[Argument]:
         rules = self._rules
         return [
-            _kind(error), _ms(asked), _ms(rules.first_rest(error)), _ms(rules.longest_rest),
+            _failure_kind(error), _ms(delay), _ms(rules.first_rest(error)), _ms(rules.longest_rest),
             rules.failures, MIN_PART, _ms(rules.trial), str(error)[:MAX_REASON_LENGTH],
         ]  # fmt: skip
 
     def _random_index(self, count: int) -> int:
         return min(int(self._clock.random() * count), count - 1)
 
-    def _set_clean(self, *, is_clean: bool) -> None:
+    def _cache_health(self, *, is_healthy: bool) -> None:
+        """Cache whether all egresses are free of failures, cooldowns and slowdowns."""
         with self._lock:
-            self._is_clean = is_clean
-            self._free_until = self._clock.monotonic() + CACHED_SECONDS if is_clean else -1.0
+            self._is_healthy = is_healthy
+            self._healthy_until = self._clock.monotonic() + CACHED_SECONDS if is_healthy else -1.0
 
-    def _run(self, step: str, keys: list[str], arguments: list[Argument]) -> Any:
+    def _run_script(self, script: str, keys: list[str], arguments: list[Argument]) -> Any:
         """Return the reply of a script, or None while Redis is unavailable."""
-        if self._clock.monotonic() < self._retry_at:
+        if self._clock.monotonic() < self._retry_redis_at:
             return None
         try:
-            return self._scripts.run(step, keys, arguments)
+            return self._scripts.run(script, keys, arguments)
         except StreamUnavailable:
-            # Not tried again at once: a server that hangs would cost a timeout for each call.
-            self._retry_at = self._clock.monotonic() + RETRY_SECONDS
+            # Skip Redis for a while: a hanging server would cost a timeout on every call.
+            self._retry_redis_at = self._clock.monotonic() + RETRY_SECONDS
             return None
 
 
 def is_refusal(error: Retryable) -> bool:
     """Return whether the archive itself has throttled or blocked a request."""
-    return _kind(error) == "refused"
+    return _failure_kind(error) == "refused"
 
 
-def _kind(error: Retryable) -> str:
-    """Return what an error means: refused by the archive, a broken proxy, or no answer."""
+def _failure_kind(error: Retryable) -> str:
+    """Classify an error for the Lua scripts."""
     match error:
         case ProxyFailed():
             return "proxy"
@@ -298,5 +306,5 @@ def _kind(error: Retryable) -> str:
     return "unanswered"
 
 
-def _ms(length: timedelta) -> int:
-    return round(length / timedelta(milliseconds=1))
+def _ms(duration: timedelta) -> int:
+    return round(duration / timedelta(milliseconds=1))

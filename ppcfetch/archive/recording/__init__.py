@@ -1,4 +1,4 @@
-"""Recordings: what a source was asked and what it sent, in a file that can be passed on.
+"""Recordings: redacted files of archive requests and responses, to attach to bug reports.
 
 Start at `file`.
 """

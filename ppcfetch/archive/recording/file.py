@@ -1,4 +1,7 @@
-"""The JSON file of a recording. fixtures/emulator/playback.py reads the same keys."""
+"""The JSON format of a recording: the redacted requests to the ad archive and their responses.
+
+fixtures/emulator/playback.py reads the same keys.
+"""
 
 import json
 from datetime import datetime
@@ -10,7 +13,7 @@ from ppcfetch.archive.sources import SOURCES
 from ppcfetch.errors import PpcFetchError
 
 FORMAT_KEY = "ppcfetch_recording"
-_FORMAT = 1
+_FORMAT_VERSION = 1
 
 
 class RecordedRequest(msgspec.Struct):
@@ -19,7 +22,7 @@ class RecordedRequest(msgspec.Struct):
     method: str
     path: str
     parameters: dict[str, str]
-    """From the URL and the form, decoded."""
+    """The decoded parameters of the query string and the form."""
     headers: dict[str, str] = {}
 
 
@@ -29,7 +32,7 @@ class RecordedResponse(msgspec.Struct):
     status: int
     headers: dict[str, str]
     body: str | None
-    """Decompressed, or None if that failed. Bytes that are not UTF-8 are lone surrogates."""
+    """The decompressed body, or None if that failed. Non-UTF-8 bytes use ``surrogateescape``."""
 
 
 class Exchange(msgspec.Struct):
@@ -51,19 +54,21 @@ class Recording(msgspec.Struct, kw_only=True):
     failure: str | None = None
     """The error that ended the check."""
     is_cut_short: bool = False
-    """Whether the limit of requests, or a person, stopped the check."""
+    """Whether the request limit or Ctrl-C stopped the check."""
     exchanges: list[Exchange]
 
     def to_bytes(self) -> bytes:
         """Return the content of the file."""
-        content = {FORMAT_KEY: _FORMAT, **msgspec.to_builtins(self)}
+        content = {FORMAT_KEY: _FORMAT_VERSION, **msgspec.to_builtins(self)}
         return f"{json.dumps(content, indent=2)}\n".encode()
 
     @classmethod
     def from_json(cls, content: dict[str, Any]) -> "Recording":
         """Return the recording in a decoded file. Raises: PpcFetchError with the reason."""
-        if content[FORMAT_KEY] != _FORMAT:
-            raise PpcFetchError(f"the recording is not in format {_FORMAT}: use a newer release")
+        if content[FORMAT_KEY] != _FORMAT_VERSION:
+            raise PpcFetchError(
+                f"the recording is not in format {_FORMAT_VERSION}: use a newer release"
+            )
         try:
             recording = msgspec.convert(content, cls)
         except (msgspec.ValidationError, UnicodeError) as error:

@@ -1,4 +1,8 @@
-"""Counts the requests of a verification or a check, and keeps them for a recording."""
+"""Captures HTTP traffic for `ppcfetch archive record` and `ppcfetch archive verify`.
+
+Archive clients get their transports from `Journal.connect`. The journal limits the number of
+requests, and can export them as a `Recording`, redacted so that an operator can share it.
+"""
 
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -22,12 +26,12 @@ MAX_NAME_LENGTH = 60
 
 
 class _LimitReached(ArchiveUnavailable):
-    """A request was not sent, because the journal is full."""
+    """A request was not sent, because the journal's request limit was reached."""
 
 
 @dataclass(frozen=True, slots=True)
-class _Entry:
-    """An exchange with its secrets, of which a later exchange may reveal more."""
+class _RawExchange:
+    """A request and its result. Redaction waits, as later exchanges may reveal more secrets."""
 
     request: Request
     sent: http.Request
@@ -35,21 +39,21 @@ class _Entry:
 
 
 class Journal:
-    """Counts the requests of several clients, and keeps the answers."""
+    """Counts and captures the requests of several clients, with their responses."""
 
     def __init__(self, max_requests: int = MAX_REQUESTS) -> None:
         self.requests = 0
         self.answers: dict[str, bytes] = {}
-        """The bodies by file names, which say what was requested."""
+        """Response bodies by file name, such as ``01-SearchCreatives.json``."""
         self._max_requests = max_requests
-        self._entries: list[_Entry] = []
+        self._entries: list[_RawExchange] = []
         self._redactor = Redactor()
 
     def connect(self, proxy: Proxy | None) -> Transport:
-        """Return a transport whose requests are counted."""
+        """Return a transport that reports its requests to this journal."""
         if proxy:
             self._redactor.add_proxy(proxy)
-        return _Recorded(self, proxy, self._note)
+        return _RecordingTransport(self, proxy, self._add_entry)
 
     def begin(self) -> None:
         """Count a request. Raises: ArchiveUnavailable if there were too many."""
@@ -58,7 +62,7 @@ class Journal:
         self.requests += 1
 
     def keep(self, request: Request, reply: Reply) -> None:
-        """Keep the body of an answer, if it has one; redacted, unless it is a preview."""
+        """Add a non-empty response body to `answers`, redacted unless it is an ad's preview."""
         if not reply.body:
             return
         name = f"{self.requests:02}-{urlsplit(request.url).path.rpartition('/')[2]}"
@@ -78,50 +82,52 @@ class Journal:
             recorded_at=datetime.now(UTC).replace(microsecond=0),
             failure=self._redactor.text(str(end)) if end and not is_cut_short else None,
             is_cut_short=is_cut_short,
-            exchanges=[_redacted(entry, self._redactor) for entry in self._entries],
+            exchanges=[_redact_exchange(entry, self._redactor) for entry in self._entries],
         )
 
-    def _note(self, entry: _Entry) -> None:
+    def _add_entry(self, entry: _RawExchange) -> None:
+        """Register an exchange's secrets with the redactor, and store the exchange."""
         self._redactor.add_secret((entry.request.secret or "").encode())
         if isinstance(entry.result, http.Response):
             self._redactor.add_cookie(entry.result.headers.get("set-cookie", ""))
             if _is_for_preview(entry.request) and entry.result.status == HTTPStatus.OK:
-                return  # An ad's words and pictures name its advertiser.
+                return  # Omit previews: an ad's text and pictures identify its advertiser.
         self._entries.append(entry)
 
 
 def _is_for_preview(request: Request) -> bool:
+    """Return whether a request downloads an ad's preview. All others have a form or an API key."""
     return not (request.form or request.secret)
 
 
-def _redacted(entry: _Entry, redactor: Redactor) -> Exchange:
+def _redact_exchange(entry: _RawExchange, redactor: Redactor) -> Exchange:
     request, result, url = entry.request, entry.result, urlsplit(entry.request.url)
     parameters = parse_qsl(url.query) + parse_qsl((request.form or b"").decode())
-    asked = RecordedRequest(
+    recorded_request = RecordedRequest(
         "POST" if request.form else "GET",
         redactor.text(url.path),
         {name: redactor.parameter(request, name, value) for name, value in parameters},
         redactor.headers(entry.sent.headers),
     )
     if isinstance(result, Exception):
-        return Exchange(asked, failure=redactor.text(str(result)))
+        return Exchange(recorded_request, failure=redactor.text(str(result)))
     headers, encoding = redactor.headers(result.headers), result.headers.get("content-encoding", "")
     try:
         body = decompress(result.body, encoding, request.max_bytes)
-    except PpcFetchError as error:  # What cannot be read cannot be redacted either.
+    except PpcFetchError as error:  # An undecodable body cannot be redacted, so omit it.
         response = RecordedResponse(result.status, headers, None)
-        return Exchange(asked, response, redactor.text(str(error)))
+        return Exchange(recorded_request, response, redactor.text(str(error)))
     text = redactor.body(request, body).decode(errors="surrogateescape")
-    return Exchange(asked, RecordedResponse(result.status, headers, text))
+    return Exchange(recorded_request, RecordedResponse(result.status, headers, text))
 
 
-class _Recorded(Transport):
+class _RecordingTransport(Transport):
     def __init__(
-        self, journal: Journal, proxy: Proxy | None, note: Callable[[_Entry], None]
+        self, journal: Journal, proxy: Proxy | None, on_exchange: Callable[[_RawExchange], None]
     ) -> None:
         super().__init__(proxy)
         self._journal = journal
-        self._note = note
+        self._on_exchange = on_exchange
 
     @contextmanager
     def exchange(self, request: Request, *, within: timedelta) -> Iterator[Reply]:
@@ -133,11 +139,11 @@ class _Recorded(Transport):
     def _send(
         self, client: http.Client, request: Request, sent: http.Request, within: timedelta
     ) -> http.Response:
-        """Read the body of every status, since the page of a block says who blocks."""
+        """Send and capture a request. Error bodies are read too: they reveal who blocks us."""
         try:
             response = super()._send(client, request, replace(sent, read=range(1000)), within)
         except PpcFetchError as error:
-            self._note(_Entry(request, sent, error))
+            self._on_exchange(_RawExchange(request, sent, error))
             raise
-        self._note(_Entry(request, sent, response))
+        self._on_exchange(_RawExchange(request, sent, response))
         return response

@@ -1,4 +1,7 @@
-"""What this release makes of a recording, or of one saved response, from any source."""
+"""Runs the current parsers on a recording or a saved response, for the command line.
+
+The file may come from Google or from any provider.
+"""
 
 import json
 from datetime import datetime
@@ -19,7 +22,7 @@ from ppcfetch.archive.wire.answer import json_text
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import ArchiveUnreadable, InvalidDomain, PpcFetchError
 
-_PROVIDERS = {SERPAPI.name: serpapi.read_page, SEARCHAPI.name: searchapi.read_page}
+_PROVIDER_PARSERS = {SERPAPI.name: serpapi.read_page, SEARCHAPI.name: searchapi.read_page}
 
 
 def read_saved(content: bytes, *, now: datetime) -> Recording | ArchivePage:
@@ -28,18 +31,19 @@ def read_saved(content: bytes, *, now: datetime) -> Recording | ArchivePage:
     Raises: PpcFetchError with the reason why the file is neither.
     """
     try:
-        found = json.loads(content if b"\0" in content else json_text(content))  # UTF-16 has NULs
+        data = json.loads(content if b"\0" in content else json_text(content))  # UTF-16 has NULs
     except (ValueError, RecursionError):
         if FORMAT_KEY.encode() in content:
             raise PpcFetchError("the recording is cut or damaged JSON") from None
-        found = None
-    if isinstance(found, dict) and FORMAT_KEY in found:
-        return Recording.from_json(found)
-    if not (isinstance(found, dict) and found) or any(key.isdecimal() for key in found):
+        data = None
+    if isinstance(data, dict) and FORMAT_KEY in data:
+        return Recording.from_json(data)
+    # Google's JSON has numbered keys. Its parser also handles empty and malformed bodies.
+    if not (isinstance(data, dict) and data) or any(key.isdecimal() for key in data):
         refusal.refuse(Reply(HTTPStatus.OK, body=content), now=now)
         return google.read_page(content, now=now)
     reasons = []
-    for name, read_page in _PROVIDERS.items():
+    for name, read_page in _PROVIDER_PARSERS.items():
         try:
             return read_page(content, now=now)
         except ArchiveUnreadable as error:
@@ -60,21 +64,22 @@ def read_exchange(recording: Recording, exchange: Exchange) -> ArchivePage | Non
     except UnicodeError:
         raise PpcFetchError("the recorded body is damaged") from None
     reply = Reply(response.status, response.headers, body)
+    # Only searches at a provider have this parameter.
     if "engine" in exchange.request.parameters:
         failures.refuse(reply, provider=source.title, now=now)
     else:
         refusal.refuse(reply, now=now)
-    if not _lists_ads_of(recording.domain, exchange.request):
+    if not _is_ad_search_for(recording.domain, exchange.request):
         return None
     try:
         query = Query(DomainName(recording.domain))
-    except InvalidDomain:  # A proxy's login was a part of the name.
+    except InvalidDomain:  # Redaction altered the name, because it contained a proxy's login.
         query = None
-    return _PROVIDERS.get(source.name, google.read_page)(body, now=now, query=query)
+    return _PROVIDER_PARSERS.get(source.name, google.read_page)(body, now=now, query=query)
 
 
-def _lists_ads_of(domain: str, request: RecordedRequest) -> bool:
-    asked = request.parameters
+def _is_ad_search_for(domain: str, request: RecordedRequest) -> bool:
+    parameters = request.parameters
     if request.path.endswith(urlsplit(google.PATH).path):
-        return f'"{domain}"' in asked.get("f.req", "")
-    return domain in asked.values() and "get_advertiser" not in asked
+        return f'"{domain}"' in parameters.get("f.req", "")
+    return domain in parameters.values() and "get_advertiser" not in parameters

@@ -1,6 +1,8 @@
-"""What is taken out of a recording: advertisers' names and IDs, and all that tells who recorded.
+"""Redacts recorded HTTP traffic with the ad archive, so that it can be shared in a bug report.
 
-Bodies are edited as bytes, so that damaged JSON stays damaged in the same way.
+Whatever identifies the operator (API keys, proxies, cookies, e-mail and IP addresses) becomes
+``***``. Advertisers' names and IDs become pseudonyms. Bodies are edited as bytes rather than
+parsed, so that malformed JSON stays malformed in the same way.
 """
 
 import json
@@ -16,32 +18,34 @@ from ppcfetch.archive.transport import Request
 from ppcfetch.archive.wire.answer import json_text
 from ppcfetch.archive.wire.names import ADVERTISER_PATH, SUGGESTIONS_PATH
 
-_REMOVED = b"***"
+_MASK = b"***"
 _MIN_DISTINCT_LENGTH = 8
 """A shorter secret could be a part of any word, so it is removed only as a whole word."""
 _WORD_START = rb"(?:(?<!\w)|(?<=\\[nrt])|(?<=\\u\w{4})|(?<=%\w\w))"
-"""Also after a character that JSON or a URL escapes."""
+"""Matches the start of a word, including after a JSON or URL escape such as ``%20``."""
 
-_TEXT = rb'("(?:[^"\\]|\\.)*+(?:"|\\?\Z))'
-"""A string of JSON, also one in which a response breaks off."""
-_ID = re.compile(rb"(AR|CR)[0-9]{20}\b")
-_NAME = re.compile(rb'("12":\s*|"22":\s*(?:\{\s*"1":\s*)?)' + _TEXT)
-"""In a row of a search, and in the page of an ad."""
-_ANY_NAME = re.compile(rb'("[0-9]+":\s*)(?!"(?:[A-Z]{2}|(?:AR)?[0-9]+)")' + _TEXT)
-"""In answers about names: every text but a country, an ID or a number."""
-_PROVIDERS_NAME = re.compile(
-    rb'("(?:advertiser|\w*name|ad_funded_by|headline|q|\w+_(?:endpoint|file|url))":\s*)' + _TEXT
+_JSON_STRING = rb'("(?:[^"\\]|\\.)*+(?:"|\\?\Z))'
+"""Matches a JSON string, even if a truncated response ends inside it."""
+_ID_PATTERN = re.compile(rb"(AR|CR)[0-9]{20}\b")
+"""Matches the ID of an advertiser (AR…) or an ad (CR…)."""
+_NAME_PATTERN = re.compile(rb'("12":\s*|"22":\s*(?:\{\s*"1":\s*)?)' + _JSON_STRING)
+"""Matches the advertiser's name in Google's search results (key 12) and ad details (key 22)."""
+_ANY_NAME_PATTERN = re.compile(rb'("[0-9]+":\s*)(?!"(?:[A-Z]{2}|(?:AR)?[0-9]+)")' + _JSON_STRING)
+"""Matches every string but a country, ID or number, in Google's profiles and name suggestions."""
+_PROVIDER_NAME_PATTERN = re.compile(
+    rb'("(?:advertiser|\w*name|ad_funded_by|headline|q|\w+_(?:endpoint|file|url))":\s*)'
+    + _JSON_STRING
 )
-"""In a provider's responses: names, and the addresses under which it keeps the original."""
-_ACCOUNT = re.compile(
+"""Matches names in a paid provider's response, and URLs that lead to the unredacted original."""
+_ACCOUNT_PATTERN = re.compile(
     rb'("(?:id|(?:account|user|search|request)(?:_id)?|\w*(?:email|api_key))":\s*)(?!"[AC]R)'
-    rb"(?:[0-9]+|" + _TEXT + b")"
+    rb"(?:[0-9]+|" + _JSON_STRING + b")"
 )
-"""The ID of a search leads to the account that paid for the search."""
+"""Matches fields that identify a provider account. A search's ID can be traced to one too."""
 _PREVIEW_HOSTS = "|".join(
     re.escape(urlsplit(url).netloc) for urls in HOSTS.values() for url in urls
 )
-_ADDRESS = re.compile(
+_ADDRESS_PATTERN = re.compile(
     rb"(?P<kept>(?:"
     + _PREVIEW_HOSTS.encode()
     + rb""")(?:\\?/[\w.+~@%:=-]*+)+  # a preview's path
@@ -54,15 +58,16 @@ _ADDRESS = re.compile(
     """,
     re.VERBOSE | re.IGNORECASE,
 )
-"""E-mail and IP addresses. Files such as logo@2x.png only look like them, and are kept."""
-_INVISIBLE = re.compile(
+"""Matches e-mail and IP addresses. The group `kept` protects look-alikes such as logo@2x.png."""
+_HIDDEN_HTML_PATTERN = re.compile(
     rb"<(script|style)\b.*?(?:</\1\s*>|\Z)|<!--.*?(?:-->|\Z)", re.DOTALL | re.IGNORECASE
 )
-_ATTRIBUTES = re.compile(rb"""(<\w+)\s(?:"[^"]*"|'[^']*'|[^>])*+""")
-_QUERY = re.compile(rb"""\?[^\s"'<>]+""")
-"""Google's captcha has the visitor's address in its URL and in its form, encoded."""
-_COOKIE_VALUE = re.compile(r"(?:^|, )[^\s=;,]+=((?:(?!, )[^;])*)")
-_HARMLESS_HEADER = re.compile(
+_ATTRIBUTES_PATTERN = re.compile(rb"""(<\w+)\s(?:"[^"]*"|'[^']*'|[^>])*+""")
+_QUERY_PATTERN = re.compile(rb"""\?[^\s"'<>]+""")
+"""Matches a query string. Google's captcha encodes the visitor's IP address there and in its
+form."""
+_COOKIE_VALUE_PATTERN = re.compile(r"(?:^|, )[^\s=;,]+=((?:(?!, )[^;])*)")
+_SAFE_HEADER_PATTERN = re.compile(
     "accept(-encoding)?|age|cache-control|connection|content-(encoding|length|type)|date|expires"
     "|location|retry-after|server|transfer-encoding|user-agent|vary|x-same-domain"
     "|(x-)?ratelimit-(limit|remaining|reset)"
@@ -70,13 +75,13 @@ _HARMLESS_HEADER = re.compile(
 
 
 class Redactor:
-    """Learns the secrets of some requests, and removes those and all addresses from texts."""
+    """Removes registered secrets, addresses and advertisers' names from requests and responses."""
 
     def __init__(self) -> None:
         self._secrets: set[bytes] = set()
 
     def add_secret(self, secret: bytes) -> None:
-        """Remove a secret from now on, as it is written plainly, in a URL or in JSON."""
+        """Register a secret for removal, in its literal, URL-encoded and JSON-escaped forms."""
         escaped = json.dumps(secret.decode(errors="replace"))[1:-1]
         if secret:
             self._secrets |= {
@@ -86,70 +91,76 @@ class Redactor:
             }
 
     def add_proxy(self, proxy: Proxy) -> None:
-        """Remove a proxy's host and login from now on."""
-        if "." in (host := urlsplit(proxy.url).hostname or ""):  # "proxy" identifies nobody
+        """Register a proxy's host and credentials as secrets."""
+        if "." in (host := urlsplit(proxy.url).hostname or ""):  # a bare name identifies nobody
             self.add_secret(host.encode())
         if login := proxy.credentials:
             for secret in (*login, b64encode(b":".join(login))):
                 self.add_secret(secret)
 
     def add_cookie(self, header: str) -> None:
-        """Remove every identifying value of Set-Cookie headers that are joined by commas."""
-        for value in _COOKIE_VALUE.findall(header):
+        """Register the long values in comma-joined Set-Cookie headers as secrets."""
+        for value in _COOKIE_VALUE_PATTERN.findall(header):
             if len(value) >= _MIN_DISTINCT_LENGTH:
                 self.add_secret(value.encode())
 
     def body(self, request: Request, body: bytes) -> bytes:
-        """Return a response's redacted body. A web page keeps only its words and bare tags."""
+        """Redact a response body. HTML keeps only its visible text and tags without attributes."""
         if json_text(body)[:1] not in {b"{", b"["}:
-            body = _QUERY.sub(b"?" + _REMOVED, _ATTRIBUTES.sub(rb"\1", _INVISIBLE.sub(b"", body)))
-        body = _ACCOUNT.sub(rb'\1"%s"' % _REMOVED, without_names(self._without_secrets(body)))
+            body = _QUERY_PATTERN.sub(
+                b"?" + _MASK, _ATTRIBUTES_PATTERN.sub(rb"\1", _HIDDEN_HTML_PATTERN.sub(b"", body))
+            )
+        body = _ACCOUNT_PATTERN.sub(rb'\1"%s"' % _MASK, without_names(self._mask_secrets(body)))
         if request.url.endswith((ADVERTISER_PATH, SUGGESTIONS_PATH)):
-            return _ANY_NAME.sub(_other_name, body)
-        return _PROVIDERS_NAME.sub(_other_name, body) if request.secret else body
+            return _ANY_NAME_PATTERN.sub(_pseudonymise_field, body)
+        return _PROVIDER_NAME_PATTERN.sub(_pseudonymise_field, body) if request.secret else body
 
     def headers(self, headers: Mapping[str, str]) -> dict[str, str]:
-        """Return the names of all headers, with only the values that are known to be harmless."""
+        """Return the headers with every value masked, except those known to be safe."""
         return {
-            name: self.text(_QUERY.sub(b"?" + _REMOVED, value.encode()).decode())
-            if _HARMLESS_HEADER.fullmatch(name)
-            else _REMOVED.decode()
+            name: self.text(_QUERY_PATTERN.sub(b"?" + _MASK, value.encode()).decode())
+            if _SAFE_HEADER_PATTERN.fullmatch(name)
+            else _MASK.decode()
             for name, value in headers.items()
         }
 
     def parameter(self, request: Request, name: str, value: str) -> str:
         """Return a request's parameter, redacted in the same way as in responses."""
         if name in {"api_key", "q"}:
-            return _REMOVED.decode()
+            return _MASK.decode()
         return self.body(request, value.encode()).decode(errors="replace")
 
     def text(self, text: str) -> str:
         """Return a redacted message or other short text."""
-        written = text.encode(errors="replace")
-        return without_names(self._without_secrets(written)).decode(errors="replace")
+        encoded = text.encode(errors="replace")
+        return without_names(self._mask_secrets(encoded)).decode(errors="replace")
 
-    def _without_secrets(self, text: bytes) -> bytes:
+    def _mask_secrets(self, text: bytes) -> bytes:
         for secret in sorted(self._secrets, key=len, reverse=True):
             if len(secret) >= _MIN_DISTINCT_LENGTH:
-                text = text.replace(secret, _REMOVED)
+                text = text.replace(secret, _MASK)
             else:
-                text = re.sub(_WORD_START + re.escape(secret) + rb'(?!\w|":)', _REMOVED, text)
-        return _ADDRESS.sub(lambda found: found["kept"] or _REMOVED, text)
+                text = re.sub(_WORD_START + re.escape(secret) + rb'(?!\w|":)', _MASK, text)
+        return _ADDRESS_PATTERN.sub(lambda match: match["kept"] or _MASK, text)
 
 
 def without_names(answer: bytes) -> bytes:
-    """Return an answer with other IDs of ads and advertisers, and numbers for names.
+    """Replace ad IDs, advertiser IDs and advertiser names in a response body with pseudonyms.
 
-    Equal ones stay equal, also in other answers. All other bytes stay as they are.
+    A value always gets the same pseudonym, even across responses. All other bytes are unchanged.
     """
-    answer = _ID.sub(lambda found: b"%s%020d" % (found[1], _number(found[0]) << 32 | 1), answer)
-    return _NAME.sub(lambda found: b'%s"Advertiser %d"' % (found[1], _number(found[2])), answer)
+    answer = _ID_PATTERN.sub(
+        lambda match: b"%s%020d" % (match[1], _hash32(match[0]) << 32 | 1), answer
+    )
+    return _NAME_PATTERN.sub(
+        lambda match: b'%s"Advertiser %d"' % (match[1], _hash32(match[2])), answer
+    )
 
 
-def _other_name(found: re.Match[bytes]) -> bytes:
-    """Return a key with a text that can stand for an advertiser's name or a domain."""
-    return b'%s"name-%d.example"' % (found[1], _number(found[2]))
+def _pseudonymise_field(match: re.Match[bytes]) -> bytes:
+    """Replace a matched JSON field's value with a pseudonym that is valid as a name or a domain."""
+    return b'%s"name-%d.example"' % (match[1], _hash32(match[2]))
 
 
-def _number(text: bytes) -> int:
+def _hash32(text: bytes) -> int:
     return int.from_bytes(blake2b(text, digest_size=4).digest(), "big")

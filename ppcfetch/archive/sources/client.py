@@ -1,16 +1,16 @@
-"""What the clients of all providers share: the key, the deadline, and when "no ads" is believed.
+"""The base client for providers: paid services, such as SerpApi, that search Google's ad archive.
 
-For a domain that had ads, an empty result is repeated and the control query sent, both past
-SerpApi's cache. For another domain only the control query follows, unless this worker has seen ads
-within an hour. An unknown response is an error, never "no ads".
+An empty result is verified with a control query, a search for a domain known to have ads. If ads
+were expected, the search is first retried; both requests bypass SerpApi's cache. Otherwise the
+control query is skipped if this worker has seen ads within an hour. An unrecognised response is
+always an error, never "no ads".
 
-A provider's rows become Google's rows, so that one reader applies all limits. Providers repeat the
-key, so the transport removes it from every response before anything reads it. Redirects and links
-in responses are not followed.
+Providers echo the API key, so the transport strips it from every response before parsing. Redirects
+and links in responses are never followed.
 
-A search with its repeat and control query gets the stall limit less a lease. A stopping worker
-gives a slow search up after 30 seconds and loses at most that one, since deployments allow it only
-60 seconds to stop.
+A search, its retry and its control query share one timeout, which workers set to a job's stall
+limit minus one lease. A worker has only 60 seconds to shut down, so it abandons a slow search after
+30 seconds and loses at most that search.
 """
 
 import time
@@ -43,30 +43,32 @@ from ppcfetch.errors import (
     ProxyFailed,
 )
 
-_CONTROL_MEMORY = timedelta(hours=1)
-"""Longer than for Google: each control query is billed, and a provider blocks nobody silently."""
-_FIRST_REST = timedelta(minutes=1)
-_LONGEST_REST = timedelta(hours=6)
-"""While the control query fails. Useless responses are billed too, so the rests grow quickly."""
-_MAX_WASTED = 5
-"""Billed responses without a result, since the last one with ads. Then the same rests begin."""
-_MAX_VALUES = 100 * MAX_ROWS
-"""Of a response, counted by commas. Decoding millions of empty rows would take gigabytes."""
+_CONTROL_QUERY_TTL = timedelta(hours=1)
+"""A control query stays valid longer than at Google: it is billed, and no provider blocks
+silently."""
+_FIRST_COOLDOWN = timedelta(minutes=1)
+_MAX_COOLDOWN = timedelta(hours=6)
+"""Cooldowns double up to this limit while the control query fails, since each attempt is billed."""
+_MAX_WASTED_SEARCHES = 5
+"""Cooldowns also start after this many billed but unusable responses since the last page of ads."""
+_MAX_JSON_VALUES = 100 * MAX_ROWS
+"""The limit on a response's values, counted by commas. Millions of empty rows would take
+gigabytes."""
 
 _T = TypeVar("_T")
 Parameters = Mapping[str, str | int]
 Get = Callable[[str, Parameters, Callable[[bytes], _T]], _T]
-"""Requests a path with parameters, and returns what its last argument reads in the body."""
+"""``get(path, parameters, parse)`` sends a request and returns ``parse(body)``."""
 Pay = Callable[[int], Callable[[], None]]
-"""Counts the searches of a request or raises, and returns what takes them back."""
+"""``pay(searches)`` charges for a request or raises, and returns a function that refunds it."""
 
 
 class ProviderClient(ArchiveClient, ABC):
-    """Reads the archive through a provider, and sends the key to the source's address only.
+    """Reads the archive through a provider. The API key is sent only to the provider's URL.
 
-    Every billed request is paid for first, and each beyond the first of a call is reported to
-    `on_extra`. All methods may raise ProviderRefused and the errors of `pay`, and none raises
-    ArchiveBlocked unless a proxy of ours fails.
+    Each billed request is charged with `pay` before it is sent, and any after a call's first is
+    reported to `on_extra`. All methods may raise ProviderRefused and the errors of `pay`. They
+    raise ArchiveBlocked only if one of our proxies fails.
     """
 
     def __init__(
@@ -78,21 +80,24 @@ class ProviderClient(ArchiveClient, ABC):
         pay: Pay | None = None,
         **options: Any,
     ) -> None:
-        """Take the options of `ArchiveClient`; within its `deadline`, a request has the source's.
+        """Pass `options` on to `ArchiveClient`. Each request is also limited to `source.deadline`.
 
-        `stop_within` is how long requests may still take after `hurry`.
+        `stop_within` is how long requests may continue after `hurry` is called.
         """
-        defaults: dict[str, Any] = {"deadline": source.deadline, "control_memory": _CONTROL_MEMORY}
+        defaults: dict[str, Any] = {
+            "deadline": source.deadline,
+            "control_memory": _CONTROL_QUERY_TTL,
+        }
         super().__init__(source.address, **(defaults | options))
         self.source = source
         self._key = key
         self._pay = pay
         self._stop_within = stop_within
         self._give_up_at = inf
-        self._rest, self._wasted = _FIRST_REST, 0
+        self._next_cooldown, self._wasted_searches = _FIRST_COOLDOWN, 0
 
     def account(self, *, via: str | None = None) -> Account:
-        """Return what is left of the plan. This request is free, also when nothing is left.
+        """Request the account's remaining searches. This is free, and works with none left.
 
         Raises: KeyRefused, ArchiveUnavailable, ArchiveChanged.
         """
@@ -104,9 +109,9 @@ class ProviderClient(ArchiveClient, ABC):
         raise NotOffered(self.source.lacking(Feature.DETAILS))
 
     def advertiser(self, advertiser_id: str, *, via: str | None = None) -> Advertiser | None:  # noqa: ARG002 - as above
-        """Return the bare ID without a request, unless the provider overrides this.
+        """Return an advertiser with only its ID, unless the provider overrides this.
 
-        None would claim that the archive does not know it.
+        No request is sent. Returning None would wrongly mean that the archive does not know the ID.
         """
         return Advertiser(advertiser_id, None)
 
@@ -121,7 +126,7 @@ class ProviderClient(ArchiveClient, ABC):
         raise NotOffered(self.source.lacking(Feature.NAME_SEARCH))
 
     def hurry(self) -> None:
-        """Give up requests that would keep a stopping worker beyond its time, with NotYet."""
+        """Prepare for shutdown: requests still running after `stop_within` raise NotYet."""
         self._give_up_at = time.monotonic() + self._stop_within.total_seconds()
 
     @abstractmethod
@@ -139,70 +144,76 @@ class ProviderClient(ArchiveClient, ABC):
         """Return the parameters and the headers that carry the key."""
 
     def _believable_page(
-        self, egress: Route, query: Query, cursor: str | None, by: float
+        self, egress: Route, query: Query, cursor: str | None, deadline: float
     ) -> ArchivePage:
-        """Return a page. Where ads were expected, none must be the answer twice, past the cache."""
-        found = self._page(egress, query, cursor, by)
+        """Request a page. Retry it uncached if unexpectedly empty, then run the control query."""
+        page = self._page(egress, query, cursor, deadline)
         if cursor is not None and query.is_retried:
             query = replace(query, expects_ads=False)
-        elif says_nothing(found) and (query.expects_ads or cursor is not None):
+        elif says_nothing(page) and (query.expects_ads or cursor is not None):
             self._on_extra(egress.name)
-            found = self._page(egress, replace(query, bypasses_cache=True), cursor, by)
-        if not says_nothing(found):
-            return found
-        self._confirm_no_ads(egress, by, afresh=query.expects_ads)
-        return found if cursor is not None else replace(found, total=TotalRange(0, 0))
+            page = self._page(egress, replace(query, bypasses_cache=True), cursor, deadline)
+        if not says_nothing(page):
+            return page
+        self._confirm_no_ads(egress, deadline, afresh=query.expects_ads)
+        return page if cursor is not None else replace(page, total=TotalRange(0, 0))
 
     def _page(
         self,
         egress: Route,
         query: Query,
         cursor: str | None,
-        by: float,
+        deadline: float,
         *,
         any_domain: bool = False,
     ) -> ArchivePage:
         if (country := self.only_country) and not self.source.can_search(country):
             raise NotOffered(f"{self.source.title} cannot search in {country_phrase(country)}")
-        if any_domain:  # the control query, which a stored response would not answer
+        if any_domain:  # the control query, for which a cached response proves nothing
             query = replace(query, bypasses_cache=True)
-        found = self._search(self._getter(egress, by), query, cursor, any_domain=any_domain)
-        if found.ads and self.only_country in {None, query.region}:
+        page = self._search(self._getter(egress, deadline), query, cursor, any_domain=any_domain)
+        if page.ads and self.only_country in {None, query.region}:
             egress.control.remember()
-            self._rest, self._wasted = _FIRST_REST, 0
-        return found
+            self._next_cooldown, self._wasted_searches = _FIRST_COOLDOWN, 0
+        return page
 
-    def _confirm_no_ads(self, egress: Route, by: float, *, afresh: bool) -> None:
+    def _confirm_no_ads(self, egress: Route, deadline: float, *, afresh: bool) -> None:
+        """Run the control query, treating an empty or unparsable result as a provider outage."""
         try:
-            super()._confirm_no_ads(egress, by, afresh=afresh)
-        except ArchiveBlocked as nothing:
-            if type(nothing) is not ArchiveBlocked:
+            super()._confirm_no_ads(egress, deadline, afresh=afresh)
+        except ArchiveBlocked as error:
+            if type(error) is not ArchiveBlocked:
                 raise
-            self._leave_alone(f"{self.source.title} finds no ads for any domain", nothing)
+            self._raise_with_cooldown(f"{self.source.title} finds no ads for any domain", error)
         except ArchiveUnavailable as failure:
             if not isinstance(failure.__cause__, ArchiveChanged):
                 raise
-            self._leave_alone(str(failure), failure.__cause__)
+            self._raise_with_cooldown(str(failure), failure.__cause__)
 
-    def _leave_alone(self, why: str, cause: Exception) -> NoReturn:
-        rest, self._rest = self._rest, min(self._rest * 2, _LONGEST_REST)
-        raise ArchiveUnavailable(why, retry_after=rest) from cause
+    def _raise_with_cooldown(self, reason: str, cause: Exception) -> NoReturn:
+        cooldown, self._next_cooldown = (
+            self._next_cooldown,
+            min(self._next_cooldown * 2, _MAX_COOLDOWN),
+        )
+        raise ArchiveUnavailable(reason, retry_after=cooldown) from cause
 
-    def _getter(self, egress: Route, by: float) -> Get[Any]:
-        """Return what sends the requests of one call, which ends at `by` on the monotonic clock."""
+    def _getter(self, egress: Route, deadline: float) -> Get[Any]:
+        """Return a `Get` function that charges for requests, and stops at a monotonic deadline."""
 
-        def get(path: str, parameters: Parameters, read: Callable[[bytes], _T]) -> _T:
-            left = min(timedelta(seconds=by - time.monotonic()), self.source.deadline)
-            if left <= timedelta(0):
+        def get(path: str, parameters: Parameters, parse: Callable[[bytes], _T]) -> _T:
+            timeout = min(timedelta(seconds=deadline - time.monotonic()), self.source.deadline)
+            if timeout <= timedelta(0):
                 raise ArchiveUnavailable(f"no time was left to ask {self.source.title}")
-            searches = self._searches(parameters)
+            searches = self._cost_in_searches(parameters)
             refund = self._pay(searches) if self._pay and searches else lambda: None
             try:
-                with egress.transport.exchange(self._request(path, parameters), within=left) as got:
-                    if got.status != HTTPStatus.OK:
+                with egress.transport.exchange(
+                    self._build_request(path, parameters), within=timeout
+                ) as response:
+                    if response.status != HTTPStatus.OK:
                         refund()
-                    refuse(got, provider=self.source.title, now=self._now())
-                    return self._read_billed(got.body, read)
+                    refuse(response, provider=self.source.title, now=self._now())
+                    return self._parse_response(response.body, parse)
             except (ArchiveUnreached, ProxyFailed):
                 refund()
                 raise
@@ -213,26 +224,26 @@ class ProviderClient(ArchiveClient, ABC):
 
         return get
 
-    def _searches(self, parameters: Parameters) -> int:
+    def _cost_in_searches(self, parameters: Parameters) -> int:
         """Return how many searches a request is billed as. Reading the account is free."""
         if "engine" not in parameters:
             return 0
         return self.source.profile_cost if "get_advertiser" in parameters else 1
 
-    def _read_billed(self, body: bytes, read: Callable[[bytes], _T]) -> _T:
-        if body.count(b",") > _MAX_VALUES:
+    def _parse_response(self, body: bytes, parse: Callable[[bytes], _T]) -> _T:
+        if body.count(b",") > _MAX_JSON_VALUES:
             raise ArchiveUnreadable(f"{self.source.title}'s response is too long", field="body")
         try:
-            return read(body)
+            return parse(body)
         except ArchiveUnavailable as failure:
-            self._wasted += 1
-            if self._wasted >= _MAX_WASTED:
-                self._leave_alone(str(failure), failure)
+            self._wasted_searches += 1
+            if self._wasted_searches >= _MAX_WASTED_SEARCHES:
+                self._raise_with_cooldown(str(failure), failure)
             raise
 
-    def _request(self, path: str, parameters: Parameters) -> Request:
-        in_query, headers = self._credentials()
-        query = urlencode({**parameters, **in_query})
+    def _build_request(self, path: str, parameters: Parameters) -> Request:
+        key_parameters, headers = self._credentials()
+        query = urlencode({**parameters, **key_parameters})
         return Request(
             f"{self._address}{path}{'?' if query else ''}{query}",
             headers=headers,

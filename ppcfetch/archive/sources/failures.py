@@ -1,6 +1,6 @@
-"""Which error a provider's response raises if it has no results.
+"""Translates the error responses of paid providers (SerpApi and SearchApi) into our exceptions.
 
-Source: SerpApi's list of status codes, and for SearchApi the code of its users.
+Based on SerpApi's list of status codes and, for SearchApi, on its users' code.
 """
 
 import re
@@ -25,8 +25,8 @@ from ppcfetch.errors import (
     PlanUsedUp,
 )
 
-_USED_UP = re.compile(r"run out of searches|used all of the searches", re.IGNORECASE)
-_NO_RESULTS = re.compile(r"n[o'’]t return(ed)? any results|\bno results\b", re.IGNORECASE)
+_USED_UP_PATTERN = re.compile(r"run out of searches|used all of the searches", re.IGNORECASE)
+_NO_RESULTS_PATTERN = re.compile(r"n[o'’]t return(ed)? any results|\bno results\b", re.IGNORECASE)
 
 
 class _Metadata(msgspec.Struct):
@@ -34,7 +34,7 @@ class _Metadata(msgspec.Struct):
 
 
 class Envelope(msgspec.Struct):
-    """What each response of either provider may contain."""
+    """The status fields that any response of either provider may contain."""
 
     search_metadata: _Metadata | None = None
     error: str | None = None
@@ -47,46 +47,46 @@ class Envelope(msgspec.Struct):
     @property
     def says_no_results(self) -> bool:
         """Whether its error only means that nothing was found."""
-        return bool(_NO_RESULTS.search(self.error or ""))
+        return bool(_NO_RESULTS_PATTERN.search(self.error or ""))
 
     def require_success(self, provider: str) -> None:
         """Raise ArchiveUnavailable if the search failed or has not ended."""
         if self.status not in {None, "Success"}:
-            why = one_line(self.error or self.status or "")
-            raise ArchiveUnavailable(f"the search failed at {provider}: {why}")
+            reason = one_line(self.error or self.status or "")
+            raise ArchiveUnavailable(f"the search failed at {provider}: {reason}")
 
     def unknown(self, provider: str, field: str) -> ArchiveUnreadable:
-        """Return the error for a response that neither has a field nor says why not."""
-        why = f": {one_line(self.error)}" if self.error else ""
-        return ArchiveUnreadable(f"{provider}'s response has no {field}{why}", field=field)
+        """Build the error for a response that lacks `field` for no recognised reason."""
+        reason = f": {one_line(self.error)}" if self.error else ""
+        return ArchiveUnreadable(f"{provider}'s response has no {field}{reason}", field=field)
 
 
 def refuse(reply: Reply, *, provider: str, now: datetime) -> None:
-    """Raise unless a response may have results. Only a provider's own JSON can refuse us.
+    """Raise the matching exception if a provider's response is an HTTP error or a web page.
 
-    A web page with the same status comes from something in between, and says nothing of the plan.
+    A web page with status 403 or 429 comes from an intermediary, and says nothing about our plan.
     Raises: ProviderRefused, ArchiveRejected, ArchiveUnavailable.
     """
     status = reply.status
     is_web_page = json_text(reply.body)[:1] == b"<"
     if status == HTTPStatus.OK and not is_web_page:
         return
-    error = _error_in(reply.body)
+    error = _error_message(reply.body)
     delay = retry_after(reply.headers.get("retry-after"), now=now)
     if status == HTTPStatus.UNAUTHORIZED or (status == HTTPStatus.FORBIDDEN and error):
         raise KeyRefused(f"{provider} does not accept the key ({status})")
-    if status == HTTPStatus.TOO_MANY_REQUESTS and _USED_UP.search(error):
+    if status == HTTPStatus.TOO_MANY_REQUESTS and _USED_UP_PATTERN.search(error):
         raise PlanUsedUp(f"the plan at {provider} has no searches left", retry_after=delay)
     if status == HTTPStatus.TOO_MANY_REQUESTS and not is_web_page:
         raise HourlyLimitReached(f"the hourly limit at {provider} is reached", retry_after=delay)
     if status == HTTPStatus.BAD_REQUEST and error:
         raise ArchiveRejected(f"{provider} rejects the request: {error}")
-    what = " and a web page" if is_web_page else error and f": {error}"
-    message = f"{provider} answers with status {status}{what}"
+    detail = " and a web page" if is_web_page else error and f": {error}"
+    message = f"{provider} answers with status {status}{detail}"
     raise ArchiveUnavailable(message, retry_after=delay)
 
 
-def _error_in(body: bytes) -> str:
+def _error_message(body: bytes) -> str:
     with suppress(ArchiveUnavailable, ArchiveChanged):
         return one_line(decode_as(Envelope, body, Anomalies()).error or "")
     return ""

@@ -1,4 +1,7 @@
-"""What the rest of the product may know about a source of ads, without importing its client."""
+"""Describes a source of ads: Google, the emulator, or a paid provider such as SerpApi.
+
+The site and the jobs use this to learn what a source supports, without importing its HTTP client.
+"""
 
 from dataclasses import dataclass
 from datetime import date, timedelta
@@ -8,9 +11,11 @@ from ppcfetch.archive.suggestions import LIMIT
 from ppcfetch.words import _
 
 DEADLINE = timedelta(seconds=30)
-_PROVIDER_DEADLINE = timedelta(seconds=90)
+_PROVIDER_TIMEOUT = timedelta(seconds=90)
 """A provider retries on its side, and an empty search has taken more than half a minute."""
-_UNLISTED = frozenset({"AF", "AX", "BL", "CU", "IR", "KP", "RS", "RU", "SD", "SS", "SY", "XK"})
+_UNSUPPORTED_COUNTRIES = frozenset(
+    {"AF", "AX", "BL", "CU", "IR", "KP", "RS", "RU", "SD", "SS", "SY", "XK"}
+)
 """Countries that neither provider lists. SerpApi answers a search in one with status 400."""
 
 
@@ -28,14 +33,14 @@ class Feature(Enum):
     NAME_SEARCH = auto()
 
 
-_MISSING = {
+_LIMITATIONS = {
     Feature.DETAILS: _("Through {}, this site cannot read the countries or audience of an ad."),
     Feature.AUDIENCE: _("{} does not give an ad’s audience, topic, platforms or variants."),
     Feature.PROFILES: _("{} does not give an advertiser’s legal name, country or verification."),
     Feature.VERIFICATION: _("{} does not say whether an advertiser is verified."),
     Feature.NAME_SEARCH: _("{} cannot search the archive by name."),
 }
-_PART_OF = {Feature.AUDIENCE: Feature.DETAILS, Feature.VERIFICATION: Feature.PROFILES}
+_PARENT_FEATURES = {Feature.AUDIENCE: Feature.DETAILS, Feature.VERIFICATION: Feature.PROFILES}
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,23 +48,24 @@ class Source:
     """A way to read the archive."""
 
     name: str
-    """As in the settings."""
+    """The value of PPCFETCH_SOURCE that selects this source."""
     title: str
-    """As people know it."""
+    """The display name."""
     address: str
-    """Empty for an emulator that is not running."""
+    """The base URL; empty for an emulator that is not running."""
     features: frozenset[Feature] = frozenset(Feature)
     is_billed: bool = False
     """Whether it is a provider, which needs a key and charges for each search."""
     is_invented: bool = False
+    """Whether the ads are demo data from an emulator."""
     preview_address: str | None = None
-    """What serves previews in place of Google's hosts, if anything does."""
+    """The URL of a server that replaces Google's preview hosts, if any."""
     profile_cost: int = 1
-    """The most searches that reading an advertiser's profile is billed as."""
+    """The maximum number of searches billed for reading an advertiser's profile."""
     max_suggestions: int = LIMIT
     """How many advertisers, and how many domains, a search by name can give."""
     only_country: str | None = None
-    """The country that this process is set to; None follows the database."""
+    """The country to which this process restricts searches; None to use the database's choice."""
 
     def offers(self, feature: Feature) -> bool:
         """Return whether the source has a feature."""
@@ -67,14 +73,14 @@ class Source:
 
     def can_search(self, placement: str) -> bool:
         """Return whether a search can be limited to a country, or to a platform."""
-        return not (self.is_billed and placement in _UNLISTED)
+        return not (self.is_billed and placement in _UNSUPPORTED_COUNTRIES)
 
     def lacking(self, feature: Feature) -> str:
-        """Return the sentence that says that a feature is missing; empty if it is offered."""
+        """Return a user-facing sentence about a missing feature; empty if it is offered."""
         if self.offers(feature):
             return ""
-        whole = _PART_OF.get(feature, feature)
-        return _MISSING[feature if self.offers(whole) else whole].format(self.title)
+        parent = _PARENT_FEATURES.get(feature, feature)
+        return _LIMITATIONS[feature if self.offers(parent) else parent].format(self.title)
 
     @property
     def limitations(self) -> list[str]:
@@ -84,12 +90,12 @@ class Source:
     @property
     def deadline(self) -> timedelta:
         """How long a response may take."""
-        return _PROVIDER_DEADLINE if self.is_billed else DEADLINE
+        return _PROVIDER_TIMEOUT if self.is_billed else DEADLINE
 
 
 @dataclass(frozen=True, slots=True)
 class Account:
-    """What a provider says about our plan, counted in searches; None if it does not say."""
+    """Our plan's limits and usage as a provider reports them, in searches; None if not reported."""
 
     searches_left: int
     per_month: int | None = None

@@ -1,4 +1,8 @@
-"""A provider's values in our terms. Its rows pass the same checks as Google's own."""
+"""Helpers that the response parsers of paid providers (SerpApi and SearchApi) share.
+
+A provider's results are converted to the row format of Google's ad archive, so that one parser,
+`RowReader`, applies the same validation and limits to every source.
+"""
 
 from collections.abc import Sequence
 from contextlib import suppress
@@ -15,21 +19,21 @@ from ppcfetch.archive.wire.rows import FORMATS, RowReader
 from ppcfetch.errors import ArchiveUnreadable
 
 NOTHING = ArchivePage((), None, None)
-"""What a provider has said that found no ads. It is not believed yet."""
+"""The page returned when a provider reports no ads. The client still has to verify that."""
 
 _FORMAT_CODES = {str(name): code for code, name in FORMATS.items()}
-_EXACT_UP_TO = 100
+_MAX_EXACT_TOTAL = 100
 _MAX_PIXELS = 99_999
 _MAX_COUNT = 10**9
 
 
 class ListedAd(Row, frozen=True):
-    """A row as Google would have sent it, except that its preview is an address, not markup."""
+    """An ad in Google's row format, except that its preview is a URL rather than HTML."""
 
     preview: Preview | None = None
 
 
-class _Reader(RowReader):
+class _ProviderRowReader(RowReader):
     def _preview(self, row: Row) -> Preview:
         if isinstance(row, ListedAd) and row.preview:
             return checked_preview(row.preview, self.findings)
@@ -48,25 +52,30 @@ def page_of(
     now: datetime,
     findings: Anomalies,
 ) -> ArchivePage:
-    """Return a page, without ads of another domain or advertiser than the query's.
+    """Validate rows and build a page, dropping ads that do not match the query's target.
 
     Raises: ArchiveUnreadable.
     """
-    lower, upper = (None, None) if total is None else (str(_at_least(total)), str(total))
-    answer = Answer(list(rows), next_cursor, lower, upper)
-    return page_in(answer, _Reader(now, query.domain.name if query else None, findings))
+    lower, upper = (None, None) if total is None else (str(_lower_bound(total)), str(total))
+    wire_page = Answer(list(rows), next_cursor, lower, upper)
+    return page_in(
+        wire_page, _ProviderRowReader(now, query.domain.name if query else None, findings)
+    )
 
 
 def require_cursor(first: ArchivePage, field: str) -> None:
-    """Raise ArchiveUnreadable if a full first page counts more ads, but does not lead to them."""
-    is_cut = len(first.ads) == PAGE_SIZE and first.total and first.total.lower > PAGE_SIZE
-    if is_cut and first.next_cursor is None:
+    """Raise ArchiveUnreadable if a full first page reports more ads but has no cursor."""
+    has_more_ads = len(first.ads) == PAGE_SIZE and first.total and first.total.lower > PAGE_SIZE
+    if has_more_ads and first.next_cursor is None:
         raise ArchiveUnreadable(f"the page counts more ads, but has no {field}", field=field)
 
 
-def _at_least(total: int) -> int:
-    """Return the lower end of Google's range, of which providers give only the upper one."""
-    if total <= _EXACT_UP_TO or len(str(total).rstrip("0")) > 1:
+def _lower_bound(total: int) -> int:
+    """Return the lower bound of Google's rounded ad count; providers give only the upper bound.
+
+    For example, 300 gives 200 and 1,000 gives 900. A count such as 80 or 250 is taken as exact.
+    """
+    if total <= _MAX_EXACT_TOTAL or len(str(total).rstrip("0")) > 1:
         return total
     step: int = 10 ** (len(str(total - 1)) - 1)
     return total - step
@@ -75,36 +84,37 @@ def _at_least(total: int) -> int:
 def preview_of(
     picture: str | None, link: str | None, width: int | None, height: int | None
 ) -> Preview | None:
-    """Return the unchecked preview of a row: its picture, or else its script or web page."""
+    """Build an unvalidated preview from a picture's URL, or else a script's or page's `link`."""
     url = picture or link
     if not url:
         return None
-    size = [one if one and 0 < one <= _MAX_PIXELS else None for one in (width, height)]
+    size = [side if side and 0 < side <= _MAX_PIXELS else None for side in (width, height)]
+    # Pictures can share the URL prefix of web pages, so a `picture` is a page only with ".html".
     if url.startswith(HOSTS[PreviewKind.PAGE]) and not (picture and ".html" not in url):
         return Preview(PreviewKind.PAGE, url, *size)
     return Preview(PreviewKind.IMAGE, url, *size) if picture else Preview(PreviewKind.SCRIPT, url)
 
 
 def format_code(name: str | None) -> int | None:
-    """Return Google's number of a format such as ``video``."""
+    """Return Google's numeric code for an ad format such as ``video``, or None if unknown."""
     return _FORMAT_CODES.get(name or "")
 
 
 def moment_of(text: str | None) -> Moment | None:
-    """Return a time in ISO 8601 as Google writes it; one that is no time stays impossible."""
+    """Convert ISO 8601 to Google's timestamp. Bad input gives a value that `RowReader` rejects."""
     if text is None:
         return None
-    time = _time_of(text)
+    time = _parse_utc_time(text)
     return Moment(str(int(time.timestamp())) if time else "")
 
 
 def day_of(text: str | None) -> date | None:
-    """Return the day of a date or time in ISO 8601, or None if it is neither."""
-    time = _time_of(text or "")
+    """Return the UTC date of an ISO 8601 date or time, or None if the text is invalid."""
+    time = _parse_utc_time(text or "")
     return time.date() if time else None
 
 
-def _time_of(text: str) -> datetime | None:
+def _parse_utc_time(text: str) -> datetime | None:
     with suppress(ValueError, OverflowError):
         time = datetime.fromisoformat(text)
         return time.astimezone(UTC) if time.tzinfo else time.replace(tzinfo=UTC)
@@ -112,5 +122,5 @@ def _time_of(text: str) -> datetime | None:
 
 
 def count_of(number: int | None) -> int | None:
-    """Return a number of searches within what can be stored. An overdrawn plan has none left."""
+    """Clamp a search count to the storable range. An overdrawn plan's negative count becomes 0."""
     return None if number is None else min(max(number, 0), _MAX_COUNT)

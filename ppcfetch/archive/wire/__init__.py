@@ -1,4 +1,4 @@
-"""Requests and answers of the archive as bytes, and what they mean; no input or output.
+"""The wire format of Google's ad archive: encodes requests and parses responses, without I/O.
 
 Start at `page`.
 """

@@ -1,8 +1,8 @@
-"""What reading an answer left out or repaired, counted by kind."""
+"""Collects warnings about values that were dropped or repaired while parsing a response."""
 
 from collections import Counter
 
-_NEVER_STORED = {0: None} | dict.fromkeys(range(0xD800, 0xE000))
+_UNSTORABLE_CHARACTERS = {0: None} | dict.fromkeys(range(0xD800, 0xE000))
 """NUL and lone surrogates, which PostgreSQL cannot store."""
 
 
@@ -21,10 +21,10 @@ class Anomalies:
         return tuple(f"{count} × {what}" for what, count in self._counts.items())
 
     def text(self, value: str, *, longest: int, name: str) -> str:
-        """Return a text that can be stored; code that shows it has to clean it."""
-        kept = value if value.isprintable() else value.translate(_NEVER_STORED)
-        if len(kept) < len(value):
+        """Drop unstorable characters and truncate to `longest`. Callers clean it for display."""
+        cleaned = value if value.isprintable() else value.translate(_UNSTORABLE_CHARACTERS)
+        if len(cleaned) < len(value):
             self.note(f"{name} with characters that cannot be stored")
-        if len(kept) > longest:
+        if len(cleaned) > longest:
             self.note(f"{name} cut to {longest} characters")
-        return kept[:longest]
+        return cleaned[:longest]

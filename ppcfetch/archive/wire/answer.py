@@ -1,10 +1,11 @@
-"""The archive's JSON: names and types for its numbered keys.
+"""Decodes the JSON of Google's ad archive into structs that give names to its numbered keys.
 
-Source: recordings of the archive's web page. 64-bit numbers are strings, flags are true or absent,
-and any key can be missing. Numbers sent as text, and text sent as numbers, are repaired.
+The format is known from recorded traffic: 64-bit numbers are strings, flags are true or absent, and
+any key can be missing. Numbers sent as text, and text sent as numbers, are converted.
 
-Any other odd value makes the answer unreadable, unless its struct lists the field as `descriptive`.
-Such a field only describes an ad, so the smallest odd value in it is left out with a warning.
+Any other invalid value raises ArchiveUnreadable, unless the struct lists the field in
+`descriptive`. Such fields are not essential, so only the innermost invalid value is dropped.
+Repairs are counted in an `Anomalies` object, which turns them into warnings.
 """
 
 import json
@@ -18,12 +19,12 @@ from msgspec import field, structs
 from ppcfetch.archive.wire.anomalies import Anomalies
 from ppcfetch.errors import ArchiveUnavailable, ArchiveUnreadable
 
-_MARK = b"\xef\xbb\xbf"
+_BOM = b"\xef\xbb\xbf"
 """The byte order mark of UTF-8, which is not allowed before JSON."""
-_GUARD = b")]}'"
+_XSSI_PREFIX = b")]}'"
 """A line that some Google services put before JSON so that it cannot run as a script."""
-_LEFT_OUT = object()
-_WHOLE = re.compile(r"-?[0-9]{1,19}")
+_DROPPED = object()
+_INTEGER_PATTERN = re.compile(r"-?[0-9]{1,19}")
 
 
 class Moment(msgspec.Struct, gc=False, frozen=True):
@@ -46,7 +47,7 @@ class Inline(msgspec.Struct, gc=False, frozen=True):
 
 
 class Content(msgspec.Struct, gc=False, frozen=True):
-    """What an ad looked like; one of the three is filled."""
+    """An ad's preview. One of the three fields is set."""
 
     script: Linked | None = field(name="1", default=None)
     older: Linked | None = field(name="2", default=None)
@@ -54,7 +55,7 @@ class Content(msgspec.Struct, gc=False, frozen=True):
 
 
 class Row(msgspec.Struct, gc=False, frozen=True):
-    """One ad."""
+    """One ad in the search results. `advertiser` and `creative` are the advertiser and ad IDs."""
 
     descriptive: ClassVar = ("content", "format", "name", "days")
 
@@ -70,7 +71,10 @@ class Row(msgspec.Struct, gc=False, frozen=True):
 
 
 class Answer(msgspec.Struct, gc=False, frozen=True):
-    """One page, or an error: then `upper` and `status` are numbers, and `cursor` is a message."""
+    """A page of search results. `lower` and `upper` bound the total number of ads.
+
+    Errors use the same keys: `upper` and `status` are then numeric codes, and `cursor` a message.
+    """
 
     rows: list[Row | None] | None = field(name="1", default=None)
     """None stands for a row that is not an object."""
@@ -81,25 +85,24 @@ class Answer(msgspec.Struct, gc=False, frozen=True):
 
 
 Struct = TypeVar("Struct", bound=msgspec.Struct)
-"""What an answer is read as."""
 
 
 class EmptyBody(ArchiveUnavailable):
-    """A body without a single byte, which does not mean "no ads"."""
+    """The response body was empty. Unlike ``{}``, that does not mean "no ads"."""
 
 
 def json_text(body: bytes) -> bytes:
-    """Return the JSON in a body, without a byte order mark or guard before it."""
-    return body.strip().removeprefix(_MARK).lstrip().removeprefix(_GUARD).lstrip()
+    """Return the JSON in a body, without a byte order mark or anti-XSSI prefix."""
+    return body.strip().removeprefix(_BOM).lstrip().removeprefix(_XSSI_PREFIX).lstrip()
 
 
 def decode(body: bytes, findings: Anomalies) -> Answer:
-    """Return the checked page; see `decode_as`."""
+    """Decode a page of search results; see `decode_as`."""
     return decode_as(Answer, body, findings)
 
 
 def decode_as(kind: type[Struct], body: bytes, findings: Anomalies) -> Struct:
-    """Return the checked answer, and count repairs.
+    """Decode a response body into the struct type `kind`, counting repairs in `findings`.
 
     Raises: EmptyBody; ArchiveUnavailable for damaged JSON; ArchiveUnreadable, with the path of the
     field, for JSON of another structure.
@@ -107,86 +110,89 @@ def decode_as(kind: type[Struct], body: bytes, findings: Anomalies) -> Struct:
     text = json_text(body)
     if not text:
         raise EmptyBody("the archive's answer is empty: not even {}, which would mean no ads")
-    if body.lstrip().startswith(_MARK):
+    if body.lstrip().startswith(_BOM):
         findings.note("byte order mark before the answer")
     try:
-        answer: Struct = _decoder(kind).decode(text)
-        return answer
+        decoded: Struct = _decoder(kind).decode(text)
+        return decoded
     except RecursionError as exc:
-        _refuse_depth(exc)
+        _raise_too_deep(exc)
     except msgspec.DecodeError as exc:
         return _decode_tolerantly(kind, text, exc, findings)
 
 
 @cache
-def _decoder(kind: type[Struct]) -> msgspec.json.Decoder[Struct]:
-    return msgspec.json.Decoder(kind)
+def _decoder(struct_type: type[Struct]) -> msgspec.json.Decoder[Struct]:
+    return msgspec.json.Decoder(struct_type)
 
 
 def _decode_tolerantly(
-    kind: type[Struct], text: bytes, first: msgspec.DecodeError, findings: Anomalies
+    struct_type: type[Struct], text: bytes, strict_error: msgspec.DecodeError, anomalies: Anomalies
 ) -> Struct:
     """Decode legal JSON that the strict decoder refused.
 
     Rows that are not objects become None, and numbers and text are converted.
     """
     try:
-        found = json.loads(text.decode(), parse_constant=_refuse)
+        data = json.loads(text.decode(), parse_constant=_reject_constant)
     except RecursionError as exc:
-        _refuse_depth(exc)
+        _raise_too_deep(exc)
     except ValueError:
-        _translate(first)
-    if isinstance(found, dict) and isinstance(rows := found.get("1"), list):
-        found["1"] = [row if isinstance(row, dict) else None for row in rows]
+        _raise_archive_error(strict_error)
+    if isinstance(data, dict) and isinstance(rows := data.get("1"), list):
+        data["1"] = [row if isinstance(row, dict) else None for row in rows]
     try:
-        return msgspec.convert(_repair(found, kind, findings), kind)
+        return msgspec.convert(_repair(data, struct_type, anomalies), struct_type)
     except msgspec.ValidationError as exc:
-        _translate(exc)
+        _raise_archive_error(exc)
 
 
-def _refuse_depth(error: RecursionError) -> NoReturn:
+def _raise_too_deep(error: RecursionError) -> NoReturn:
     raise ArchiveUnreadable("the archive's answer is nested too deeply", field="body") from error
 
 
-def _refuse(constant: str) -> NoReturn:
+def _reject_constant(constant: str) -> NoReturn:
     raise ValueError(constant)
 
 
-def _translate(error: msgspec.DecodeError) -> NoReturn:
+def _raise_archive_error(error: msgspec.DecodeError) -> NoReturn:
     if not isinstance(error, msgspec.ValidationError):
         raise ArchiveUnavailable("the archive's answer is cut or damaged JSON") from error
-    what, _, path = str(error).partition(" - at ")
+    problem, _, path = str(error).partition(" - at ")
     name = re.sub(r"^\$\.?", "", path.strip("`")) or "body"
-    message = f"the archive's field {name} is not as expected: {what}"
+    message = f"the archive's field {name} is not as expected: {problem}"
     raise ArchiveUnreadable(message, field=name) from error
 
 
-def _repair(value: Any, expected: Any, findings: Anomalies, within: str = "") -> Any:
-    """Return decoded JSON with numbers and text converted to the expected type.
+def _repair(value: Any, expected: Any, anomalies: Anomalies, droppable: str = "") -> Any:
+    """Recursively convert numbers and text in decoded JSON to the expected type.
 
-    A value that cannot be converted, such as a word for a number, stays as it is. But `within` a
-    descriptive field of that name it is left out, and in a list an empty object keeps its place.
+    `droppable` is the name of the enclosing `descriptive` field, if any. Inside such a field, a
+    value that cannot be converted is dropped, or becomes ``{}`` in a list. Elsewhere it is
+    unchanged.
     """
-    kinds = get_args(expected) or (expected,)
+    types = get_args(expected) or (expected,)
     if isinstance(value, dict):
         value = dict(value)
-        for key, kind, descriptive in (known for each in kinds for known in _fields(each)):
+        for key, type_, descriptive in (
+            spec for struct in types for spec in _struct_fields(struct)
+        ):
             if key in value:
-                value[key] = _repair(value[key], kind, findings, within or descriptive)
-        value = {key: item for key, item in value.items() if item is not _LEFT_OUT}
+                value[key] = _repair(value[key], type_, anomalies, droppable or descriptive)
+        value = {key: item for key, item in value.items() if item is not _DROPPED}
     elif isinstance(value, list):
-        for item_kind in (get_args(kind)[0] for kind in kinds if get_origin(kind) is list):
-            items = [_repair(item, item_kind, findings, within) for item in value]
-            value = [{} if item is _LEFT_OUT else item for item in items]
-    elif value is not None and type(value) not in kinds:
-        value = _scalar(value, kinds, findings)
-    if within and not _fits(value, expected):
-        findings.note(f"unexpected value left out of {within}")
-        return _LEFT_OUT
+        for item_type in (get_args(type_)[0] for type_ in types if get_origin(type_) is list):
+            items = [_repair(item, item_type, anomalies, droppable) for item in value]
+            value = [{} if item is _DROPPED else item for item in items]
+    elif value is not None and type(value) not in types:
+        value = _coerce_scalar(value, types, anomalies)
+    if droppable and not _matches_type(value, expected):
+        anomalies.note(f"unexpected value left out of {droppable}")
+        return _DROPPED
     return value
 
 
-def _fits(value: Any, expected: Any) -> bool:
+def _matches_type(value: Any, expected: Any) -> bool:
     try:
         msgspec.convert(value, expected)
     except msgspec.ValidationError:
@@ -195,26 +201,26 @@ def _fits(value: Any, expected: Any) -> bool:
 
 
 @cache
-def _fields(kind: Any) -> tuple[tuple[str, Any, str], ...]:
-    """Return each key of a struct, with its type and, if it is descriptive, its name."""
-    if not (isinstance(kind, type) and issubclass(kind, msgspec.Struct)):
+def _struct_fields(type_: Any) -> tuple[tuple[str, Any, str], ...]:
+    """Return (JSON key, type, name) for each field. The name is "" unless it is `descriptive`."""
+    if not (isinstance(type_, type) and issubclass(type_, msgspec.Struct)):
         return ()
-    descriptive = getattr(kind, "descriptive", ())
+    descriptive = getattr(type_, "descriptive", ())
     return tuple(
-        (each.encode_name, each.type, each.name if each.name in descriptive else "")
-        for each in structs.fields(kind)
+        (info.encode_name, info.type, info.name if info.name in descriptive else "")
+        for info in structs.fields(type_)
     )
 
 
-def _scalar(value: str | float, kinds: tuple[Any, ...], findings: Anomalies) -> str | float:
+def _coerce_scalar(value: str | float, types: tuple[Any, ...], anomalies: Anomalies) -> str | float:
     """Return a value converted to one of these types, if possible."""
-    if isinstance(value, bool) and (int in kinds or str in kinds):
-        findings.note("true or false where a number was expected")
-        return str(int(value)) if str in kinds else int(value)
-    if isinstance(value, int | float) and str in kinds:
-        findings.note("number where text was expected")
+    if isinstance(value, bool) and (int in types or str in types):
+        anomalies.note("true or false where a number was expected")
+        return str(int(value)) if str in types else int(value)
+    if isinstance(value, int | float) and str in types:
+        anomalies.note("number where text was expected")
         return str(int(value)) if value == value // 1 else str(value)
-    if isinstance(value, str) and int in kinds and _WHOLE.fullmatch(value):
-        findings.note("text where a number was expected")
+    if isinstance(value, str) and int in types and _INTEGER_PATTERN.fullmatch(value):
+        anomalies.note("text where a number was expected")
         return int(value)
     return value

@@ -1,4 +1,8 @@
-"""What is sent for the archive's own page of an ad, and what its answer means."""
+"""Builds the request for an ad's detail page in Google's ad archive, and parses the response.
+
+The details say where, how often and to whom the ad was shown. The private structs give names to the
+numbered keys of the archive's JSON.
+"""
 
 from collections.abc import Iterable
 from contextlib import suppress
@@ -55,25 +59,25 @@ TOPICS = {
 """Google's labels of what an ad is about."""
 
 
-class _Used(msgspec.Struct):
+class _CriterionUse(msgspec.Struct):
     included: bool = field(name="1", default=False)
     excluded: bool = field(name="2", default=False)
 
 
 class _Criteria(msgspec.Struct):
-    demography: _Used | None = field(name="1", default=None)
-    places: _Used | None = field(name="2", default=None)
-    context: _Used | None = field(name="3", default=None)
-    customer_lists: _Used | None = field(name="4", default=None)
-    interests: _Used | None = field(name="5", default=None)
+    demography: _CriterionUse | None = field(name="1", default=None)
+    places: _CriterionUse | None = field(name="2", default=None)
+    context: _CriterionUse | None = field(name="3", default=None)
+    customer_lists: _CriterionUse | None = field(name="4", default=None)
+    interests: _CriterionUse | None = field(name="5", default=None)
 
 
 class _Audience(msgspec.Struct):
     criteria: _Criteria | None = field(name="4", default=None)
 
 
-class _Shown(msgspec.Struct):
-    """Impressions in a country, on a platform (then `place` is the platform) or in total."""
+class _WireExposure(msgspec.Struct):
+    """Dates and impressions, in total or for the country or platform whose code is `place`."""
 
     place: int | None = field(name="1", default=None)
     lower: str | None = field(name="2", default=None)
@@ -82,10 +86,10 @@ class _Shown(msgspec.Struct):
     last_day: int | None = field(name="5", default=None)
     count_due: int | None = field(name="6", default=None)
     counted_from: int | None = field(name="7", default=None)
-    platforms: "list[_Shown] | None" = field(name="8", default=None)
+    platforms: "list[_WireExposure] | None" = field(name="8", default=None)
 
 
-class _Payer(msgspec.Struct):
+class _Funder(msgspec.Struct):
     name: str | None = field(name="1", default=None)
 
 
@@ -98,93 +102,104 @@ class _Labels(msgspec.Struct):
 
 
 class _Creative(msgspec.Struct):
+    # `decode_as` drops invalid values in these fields instead of rejecting the response.
     descriptive: ClassVar = ("variants", "audience", "labels", "countries", "total", "payer")
 
     variants: list[Content] | None = field(name="5", default=None)
     audience: _Audience | None = field(name="13", default=None)
     labels: _Labels | None = field(name="16", default=None)
-    countries: list[_Shown] | None = field(name="17", default=None)
-    total: _Shown | None = field(name="19", default=None)
-    payer: _Payer | str | None = field(name="22", default=None)
+    countries: list[_WireExposure] | None = field(name="17", default=None)
+    total: _WireExposure | None = field(name="19", default=None)
+    payer: _Funder | str | None = field(name="22", default=None)
 
 
-class _Answer(msgspec.Struct):
+class _DetailsResponse(msgspec.Struct):
     creative: _Creative | None = field(name="1", default=None)
 
 
 def details_of(advertiser_id: str, creative_id: str) -> Question[AdDetails | None]:
-    """Return what requests the page of an ad."""
+    """Build the request for an ad's details."""
     request = {"1": advertiser_id, "2": creative_id, "5": CONTEXT}
     return Question(PATH, form(request), read_details)
 
 
 def read_details(body: bytes) -> AdDetails | None:
-    """Return the details in an answer; None if it is ``{}``: no such ad, or a silent block.
+    """Parse an ad's details. Return None for ``{}``: the ad is unknown, or we are blocked.
 
     Raises: ArchiveUnavailable, ArchiveThrottled, ArchiveRejected, ArchiveChanged.
     """
-    findings = Anomalies()
-    creative = decode_as(_Answer, body, findings).creative
+    anomalies = Anomalies()
+    creative = decode_as(_DetailsResponse, body, anomalies).creative
     if creative is None:
-        refuse_error(decode(body, findings))
+        refuse_error(decode(body, anomalies))
         return None
-    variants = (read_preview(one, findings) for one in (creative.variants or [])[:MAX_VARIANTS])
-    name = creative.payer.name if isinstance(creative.payer, _Payer) else creative.payer
+    variants = (
+        read_preview(content, anomalies) for content in (creative.variants or [])[:MAX_VARIANTS]
+    )
+    funder = creative.payer.name if isinstance(creative.payer, _Funder) else creative.payer
     topic = creative.labels.topic if creative.labels else None
     return AdDetails(
-        variants=tuple(dict.fromkeys(one for one in variants if one.url)),
-        countries=_countries(creative.countries),
-        total=_exposure(creative.total) if creative.total else None,
-        audience=_audience(creative.audience),
-        payer=findings.text(name, longest=MAX_NAME_LENGTH, name="payer") if name else None,
+        variants=tuple(dict.fromkeys(preview for preview in variants if preview.url)),
+        countries=_parse_countries(creative.countries),
+        total=_parse_exposure(creative.total) if creative.total else None,
+        audience=_parse_audience(creative.audience),
+        payer=anomalies.text(funder, longest=MAX_NAME_LENGTH, name="payer") if funder else None,
         topic=TOPICS.get(topic.id or 0) if topic else None,
-        lacks_country=any(shown.place is None for shown in creative.countries or ()),
-        warnings=findings.warnings(),
+        lacks_country=any(country.place is None for country in creative.countries or ()),
+        warnings=anomalies.warnings(),
     )
 
 
-def _countries(shown: Iterable[_Shown] | None) -> dict[str, Exposure] | None:
-    """Return when an ad was shown in each country; regions that are no country are left out."""
-    if shown is None:
+def _parse_countries(regions: Iterable[_WireExposure] | None) -> dict[str, Exposure] | None:
+    """Return the exposures by ISO country code, skipping regions that are not countries."""
+    if regions is None:
         return None
-    return {COUNTRIES[one.place]: _exposure(one) for one in shown if one.place in COUNTRIES}
+    return {
+        COUNTRIES[region.place]: _parse_exposure(region)
+        for region in regions
+        if region.place in COUNTRIES
+    }
 
 
-def _exposure(shown: _Shown) -> Exposure:
+def _parse_exposure(exposure: _WireExposure) -> Exposure:
     platforms = {
-        PLATFORMS[one.place]: impressions
-        for one in shown.platforms or ()
-        if one.place in PLATFORMS and (impressions := _impressions(one))
+        PLATFORMS[platform.place]: impressions
+        for platform in exposure.platforms or ()
+        if platform.place in PLATFORMS and (impressions := _parse_impressions(platform))
     }
     return Exposure(
-        first_day=numbered_day(shown.first_day),
-        last_day=numbered_day(shown.last_day),
-        impressions=_impressions(shown),
+        first_day=numbered_day(exposure.first_day),
+        last_day=numbered_day(exposure.last_day),
+        impressions=_parse_impressions(exposure),
         platforms=platforms or None,
-        counted_from=numbered_day(shown.counted_from),
-        count_due=numbered_day(shown.count_due),
+        counted_from=numbered_day(exposure.counted_from),
+        count_due=numbered_day(exposure.count_due),
     )
 
 
-def _impressions(shown: _Shown) -> Impressions | None:
-    """Return a range; the archive leaves out its lower end for few impressions."""
+def _parse_impressions(exposure: _WireExposure) -> Impressions | None:
+    """Return the range of impressions, if any. Small counts come without a lower bound."""
     lower, upper = (
         int(count) if count and COUNT.fullmatch(count) else None
-        for count in (shown.lower, shown.upper)
+        for count in (exposure.lower, exposure.upper)
     )
     return None if lower is None and upper is None else Impressions(lower, upper)
 
 
 def numbered_day(number: int | None) -> date | None:
-    """Return the day of a number such as 20261130."""
+    """Parse a date written as a number, such as 20261130; None if it is missing or invalid."""
     with suppress(ValueError, OverflowError):
-        year, rest = divmod(number or 0, 10_000)
-        return date(year, *divmod(rest, 100))
+        year, month_day = divmod(number or 0, 10_000)
+        return date(year, *divmod(month_day, 100))
     return None
 
 
-def _audience(audience: _Audience | None) -> dict[Criterion, Selection] | None:
+def _parse_audience(audience: _Audience | None) -> dict[Criterion, Selection] | None:
     if audience is None or audience.criteria is None:
         return None
-    used = {each: getattr(audience.criteria, each.name.lower()) for each in Criterion}
-    return {each: Selection(one.included, one.excluded) for each, one in used.items() if one}
+    uses = {
+        criterion: getattr(audience.criteria, criterion.name.lower()) for criterion in Criterion
+    }
+    return {
+        criterion: Selection(use.included, use.excluded) for criterion, use in uses.items() if use
+    }

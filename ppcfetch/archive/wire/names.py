@@ -1,4 +1,9 @@
-"""Requests for an advertiser by its ID and for suggestions by name, and their answers."""
+"""Requests and parsers for two endpoints of Google's ad archive: profiles and name suggestions.
+
+A profile describes the advertiser with a given ID. Suggestions are the advertisers and domains
+whose names contain a search text. The private structs give names to the numbered keys of the
+archive's JSON. The paid providers' parsers reuse the validation helpers at the end.
+"""
 
 import re
 from collections.abc import Iterable, Iterator, Sequence
@@ -21,10 +26,10 @@ from ppcfetch.errors import ArchiveUnreadable, InvalidDomain
 ADVERTISER_PATH = "/anji/_/rpc/LookupService/GetAdvertiserById?authuser=0"
 SUGGESTIONS_PATH = "/anji/_/rpc/SearchService/SearchSuggestions?authuser=0"
 
-_COMMERCIAL = {"1": 1}
-_POLITICAL = 2
-_VERIFIED = 1
-_COUNTRY = re.compile(r"[A-Z]{2}")
+_COMMERCIAL_FILTER = {"1": 1}
+_POLITICAL_TOPIC = 2
+_VERIFIED_STATUS = 1
+_COUNTRY_CODE_PATTERN = re.compile(r"[A-Z]{2}")
 
 
 class _Identity(msgspec.Struct):
@@ -40,7 +45,7 @@ class _Profile(msgspec.Struct):
     topics: list[int] | None = field(name="15", default=None)
 
 
-class _ProfileAnswer(msgspec.Struct):
+class _ProfileResponse(msgspec.Struct):
     profile: _Profile | None = field(name="1", default=None)
 
 
@@ -49,7 +54,7 @@ class _Range(msgspec.Struct):
     upper: str | None = field(name="2", default=None)
 
 
-class _Size(msgspec.Struct):
+class _AdCount(msgspec.Struct):
     ads: _Range | None = field(name="2", default=None)
 
 
@@ -57,36 +62,36 @@ class _Account(msgspec.Struct):
     name: str | None = field(name="1", default=None)
     id: str = field(name="2", default="")
     country: str | None = field(name="3", default=None)
-    size: _Size | None = field(name="4", default=None)
+    size: _AdCount | None = field(name="4", default=None)
 
 
 class _Site(msgspec.Struct):
     domain: str = field(name="1", default="")
 
 
-class _Item(msgspec.Struct):
+class _Suggestion(msgspec.Struct):
     account: _Account | None = field(name="1", default=None)
     site: _Site | None = field(name="2", default=None)
 
 
-class _SuggestionsAnswer(msgspec.Struct):
-    """Key 3 looks like a cursor, but it also comes with complete lists."""
+class _SuggestionsResponse(msgspec.Struct):
+    """The suggestions. Key 3 is ignored: it looks like a cursor, but complete lists have it."""
 
-    items: list[_Item | None] | None = field(name="1", default=None)
+    items: list[_Suggestion | None] | None = field(name="1", default=None)
 
 
 def advertiser_of(advertiser_id: str) -> Question[Advertiser | None]:
-    """Return what requests an advertiser's profile."""
-    request = form({"1": advertiser_id, "3": _COMMERCIAL})
+    """Build the request for an advertiser's profile."""
+    request = form({"1": advertiser_id, "3": _COMMERCIAL_FILTER})
     return Question(ADVERTISER_PATH, request, partial(read_advertiser, advertiser_id=advertiser_id))
 
 
 def read_advertiser(body: bytes, *, advertiser_id: str) -> Advertiser | None:
-    """Return the advertiser in an answer; None if it is ``{}``: an unknown ID, or a silent block.
+    """Parse a profile. Return None for ``{}``: the ID is unknown, or we are blocked.
 
     Raises: ArchiveUnavailable, ArchiveThrottled, ArchiveRejected, ArchiveChanged.
     """
-    profile = decode_as(_ProfileAnswer, body, Anomalies()).profile
+    profile = decode_as(_ProfileResponse, body, Anomalies()).profile
     if profile is None:
         refuse_error(decode(body, Anomalies()))
         return None
@@ -98,27 +103,27 @@ def read_advertiser(body: bytes, *, advertiser_id: str) -> Advertiser | None:
         stored_name(profile.name),
         country_code(profile.country),
         legal_name=stored_name(identity.legal_name),
-        is_verified=identity.status == _VERIFIED,
-        is_political=_POLITICAL in (profile.topics or ()),
+        is_verified=identity.status == _VERIFIED_STATUS,
+        is_political=_POLITICAL_TOPIC in (profile.topics or ()),
     )
 
 
 def suggestions_for(text: str) -> Question[Suggestions | None]:
-    """Return what requests the advertisers and domains whose names contain a text."""
-    request = form({"1": text, "2": LIMIT, "3": LIMIT, "5": _COMMERCIAL})
+    """Build the request for advertisers and domains whose names contain `text`."""
+    request = form({"1": text, "2": LIMIT, "3": LIMIT, "5": _COMMERCIAL_FILTER})
     return Question(SUGGESTIONS_PATH, request, read_suggestions)
 
 
 def read_suggestions(body: bytes) -> Suggestions | None:
-    """Return the well-formed suggestions; None for ``{}``: there are none, or a silent block.
+    """Parse name suggestions. Return None for ``{}``: nothing matches, or we are blocked.
 
     Raises: ArchiveUnavailable, ArchiveThrottled, ArchiveRejected, ArchiveChanged.
     """
-    items = decode_as(_SuggestionsAnswer, body, Anomalies()).items
+    items = decode_as(_SuggestionsResponse, body, Anomalies()).items
     if not items:
         refuse_error(decode(body, Anomalies()))
         return None
-    accounts = [_suggested(item.account) for item in items if item and item.account]
+    accounts = [_parse_account(item.account) for item in items if item and item.account]
     sites = [item.site.domain for item in items if item and item.site and item.site.domain]
     return suggestions_of(accounts, sites, limit=LIMIT)
 
@@ -126,16 +131,21 @@ def read_suggestions(body: bytes) -> Suggestions | None:
 def suggestions_of(
     accounts: Sequence[SuggestedAdvertiser], sites: Sequence[str], *, limit: int
 ) -> Suggestions:
-    """Return those that are well-formed, of up to `limit` each. Raises: ArchiveUnreadable."""
+    """Return the valid, distinct entries among the first `limit` advertisers and domains.
+
+    Raises: ArchiveUnreadable if both lists are empty, or if all advertisers have malformed IDs.
+    """
     accounts, sites = accounts[:limit], sites[:limit]
     advertisers = {
-        one.advertiser_id: one for one in accounts if ADVERTISER.fullmatch(one.advertiser_id)
+        account.advertiser_id: account
+        for account in accounts
+        if ADVERTISER.fullmatch(account.advertiser_id)
     }
     if not advertisers and (accounts or not sites):
         raise ArchiveUnreadable("the archive's suggestions cannot be read", field="1[0]")
     return Suggestions(
         tuple(advertisers.values()),
-        tuple(dict.fromkeys(_domains(sites))),
+        tuple(dict.fromkeys(_valid_domains(sites))),
         truncated=limit in {len(accounts), len(sites)},
     )
 
@@ -146,28 +156,35 @@ def suggested_advertiser(
     country: str | None,
     size: tuple[str | None, str | None],
 ) -> SuggestedAdvertiser:
-    """Return a suggestion without its impossible values; the ID is not checked yet."""
+    """Build a suggestion, replacing invalid values with None. The ID is validated later.
+
+    `size` is the lower and upper bound of the advertiser's number of ads.
+    """
     total = read_total(*size, Anomalies())
-    ads = (total.lower, total.upper) if total else (None, None)
-    return SuggestedAdvertiser(advertiser_id or "", stored_name(name), country_code(country), *ads)
+    ad_range = (total.lower, total.upper) if total else (None, None)
+    return SuggestedAdvertiser(
+        advertiser_id or "", stored_name(name), country_code(country), *ad_range
+    )
 
 
-def _suggested(account: _Account) -> SuggestedAdvertiser:
-    ads = (account.size.ads if account.size else None) or _Range()
-    return suggested_advertiser(account.id, account.name, account.country, (ads.lower, ads.upper))
+def _parse_account(account: _Account) -> SuggestedAdvertiser:
+    ad_range = (account.size.ads if account.size else None) or _Range()
+    return suggested_advertiser(
+        account.id, account.name, account.country, (ad_range.lower, ad_range.upper)
+    )
 
 
-def _domains(names: Iterable[str]) -> Iterator[str]:
+def _valid_domains(names: Iterable[str]) -> Iterator[str]:
     for name in names:
         with suppress(InvalidDomain):
             yield DomainName.parse(name).name
 
 
 def stored_name(name: str | None) -> str | None:
-    """Return a name as it can be stored, or None if nothing is left of it."""
+    """Truncate a name and drop characters that PostgreSQL cannot store; None if empty."""
     return Anomalies().text(name or "", longest=MAX_NAME_LENGTH, name="name") or None
 
 
 def country_code(code: str | None) -> str | None:
-    """Return a text if it looks like an ISO code, else None."""
-    return code if code and _COUNTRY.fullmatch(code) else None
+    """Return `code` if it looks like an ISO country code, otherwise None."""
+    return code if code and _COUNTRY_CODE_PATTERN.fullmatch(code) else None

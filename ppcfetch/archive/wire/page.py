@@ -1,7 +1,7 @@
-"""What is sent for a query, and which page an answer contains.
+"""Encodes a search of Google's ad archive, and parses the page of ads in the response.
 
-Source: recordings of the archive's web page. The archive answers ``{}`` to a request without its
-context, or for more than a hundred rows.
+`ArchiveClient` does the I/O. The JSON has numbered keys, whose meanings are known from recorded
+traffic. The archive returns ``{}`` if a request lacks `CONTEXT` or asks for more than 100 rows.
 """
 
 import re
@@ -28,59 +28,66 @@ MAX_CURSOR_LENGTH = 4_096
 PLATFORM_CODES = {"play": 1, "maps": 2, "search": 3, "shopping": 4, "youtube": 5}
 
 COUNT = re.compile(r"[0-9]{1,18}")
+# The gRPC status codes that the archive's errors use.
 _INVALID_ARGUMENT = 3
 _RESOURCE_EXHAUSTED = 8
 
 
 def request_body(query: Query, cursor: str | None) -> bytes:
-    """Return the form that requests one page."""
-    place = {"8": [REGIONS[query.region]]} if query.region else {}
-    search: dict[str, object] = {**place, "12": {"1": query.domain.name, "2": True}}
+    """Return the form that requests one page.
+
+    The keys are 2 (page size), 3 (filters), 4 (cursor) and 7 (context). The filters are 8
+    (country), 12 (domain), 13 (advertiser) and 14 (platform).
+    """
+    region_filter = {"8": [REGIONS[query.region]]} if query.region else {}
+    filters: dict[str, object] = {**region_filter, "12": {"1": query.domain.name, "2": True}}
     if advertiser_id := query.domain.advertiser_id:
-        search |= {"12": {"1": "", "2": True}, "13": {"1": [advertiser_id]}}
+        filters |= {"12": {"1": "", "2": True}, "13": {"1": [advertiser_id]}}
     if query.platform:
-        search["14"] = [PLATFORM_CODES[query.platform]]
-    return form({"2": PAGE_SIZE, "3": search} | ({"4": cursor} if cursor else {}) | {"7": CONTEXT})
+        filters["14"] = [PLATFORM_CODES[query.platform]]
+    return form({"2": PAGE_SIZE, "3": filters} | ({"4": cursor} if cursor else {}) | {"7": CONTEXT})
 
 
 def read_page(body: bytes, *, now: datetime, query: Query | None = None) -> ArchivePage:
-    """Return the page in an answer, without ads of another domain or advertiser than the query's.
+    """Parse a response body into a page of ads.
 
-    `query` is what was sent, or None if that is not known. `says_nothing` tells whether the answer
-    is ambiguous.
+    If `query` is given, ads of other domains or advertisers are dropped. An empty page is
+    ambiguous; see `says_nothing`.
 
     Raises: ArchiveUnavailable, ArchiveThrottled, ArchiveRejected, ArchiveChanged.
     """
-    findings = Anomalies()
-    answer = decode(body, findings)
-    refuse_error(answer)
-    return page_in(answer, RowReader(now, query.domain.name if query else None, findings))
+    anomalies = Anomalies()
+    response = decode(body, anomalies)
+    refuse_error(response)
+    return page_in(response, RowReader(now, query.domain.name if query else None, anomalies))
 
 
 def page_in(answer: Answer, reader: RowReader) -> ArchivePage:
-    """Return the page in a decoded answer, within the limits. Raises: ArchiveUnreadable."""
-    rows, findings = answer.rows or [], reader.findings
+    """Validate a decoded response and convert it to a page. Raises: ArchiveUnreadable."""
+    rows, anomalies = answer.rows or [], reader.findings
     if len(rows) > MAX_ROWS:
         raise ArchiveUnreadable(f"the archive's page has {len(rows)} rows", field="1")
     ads = reader.read(rows)
     if len(rows) > PAGE_SIZE:
-        findings.note(f"page of more than {PAGE_SIZE} rows")
-    next_cursor = _next_cursor(answer)
+        anomalies.note(f"page of more than {PAGE_SIZE} rows")
+    next_cursor = _validated_cursor(answer)
     if next_cursor and not rows:
-        findings.note("page without rows before the last one")
-    total = _without(read_total(answer.lower, answer.upper, findings), reader.foreign)
+        anomalies.note("page without rows before the last one")
+    total = _subtract_rows(read_total(answer.lower, answer.upper, anomalies), reader.foreign)
     if total is None and answer.rows and answer.lower is None and answer.upper is None:
-        findings.note("page without a total")
-    return ArchivePage(ads, next_cursor, total, findings.warnings(), is_full=len(rows) >= PAGE_SIZE)
+        anomalies.note("page without a total")
+    return ArchivePage(
+        ads, next_cursor, total, anomalies.warnings(), is_full=len(rows) >= PAGE_SIZE
+    )
 
 
 def says_nothing(page: ArchivePage) -> bool:
-    """Return whether an answer was ``{}``: no ads, a misunderstood request or a silent block."""
+    """Return whether the response was ``{}``: no ads, a misunderstood request or a silent block."""
     return not page.ads and page.next_cursor is None and page.total is None
 
 
 def one_line(text: str, longest: int = 200) -> str:
-    """Return text from the archive that is safe to repeat: printable, on one line and short."""
+    """Make untrusted text safe for an error message: printable, on one line and short."""
     words = "".join(char if char.isprintable() else " " for char in text).split()
     line = " ".join(words)
     return line if len(line) <= longest else f"{line[: longest - 3]}..."
@@ -96,7 +103,9 @@ def error_text(body: bytes) -> str:
 
 
 def refuse_error(answer: Answer) -> None:
-    """Raise if the answer is an error, although its status is 200.
+    """Raise if a response with HTTP status 200 contains an error.
+
+    Errors reuse a page's keys: `cursor` then holds the message, and `upper` the error code.
 
     Raises: ArchiveUnavailable, ArchiveThrottled, ArchiveRejected, ArchiveUnreadable.
     """
@@ -104,9 +113,9 @@ def refuse_error(answer: Answer) -> None:
         return
     if answer.cursor is not None and "Exception" in answer.cursor:
         raise ArchiveRejected(f"the archive rejects the request: {one_line(answer.cursor)}")
-    is_text = answer.status is None or isinstance(answer.upper, str)
-    if answer.upper is None or (answer.lower is not None and is_text):
-        return  # a total, or `{}`
+    looks_like_total = answer.status is None or isinstance(answer.upper, str)
+    if answer.upper is None or (answer.lower is not None and looks_like_total):
+        return  # not an error: a total without rows, or `{}`
     if answer.status is None:
         raise ArchiveUnreadable("the archive's field 5 came without rows and field 4", field="5")
     code = one_line(str(answer.upper), 20)
@@ -118,8 +127,8 @@ def refuse_error(answer: Answer) -> None:
     raise ArchiveUnavailable(message)
 
 
-def _next_cursor(answer: Answer) -> str | None:
-    cursor = answer.cursor or None
+def _validated_cursor(response: Answer) -> str | None:
+    cursor = response.cursor or None
     if cursor is None:
         return None
     if len(cursor) > MAX_CURSOR_LENGTH or not (cursor.isascii() and cursor.isprintable()):
@@ -130,7 +139,7 @@ def _next_cursor(answer: Answer) -> str | None:
 def read_total(
     lower: str | None, upper: str | int | None, findings: Anomalies
 ) -> TotalRange | None:
-    """Return a range of counts, or None if there is none or it is impossible."""
+    """Parse the bounds of the total number of ads; None if they are missing or invalid."""
     if lower is None and upper is None:
         return None
     if isinstance(upper, int):
@@ -144,10 +153,10 @@ def read_total(
     return None
 
 
-def _without(total: TotalRange | None, foreign: int) -> TotalRange | None:
-    """Return a total without the rows of other domains; a rounded upper end stays."""
-    if total is None or not foreign:
+def _subtract_rows(total: TotalRange | None, dropped_rows: int) -> TotalRange | None:
+    """Subtract other domains' rows from a total. A rounded upper bound is left unchanged."""
+    if total is None or not dropped_rows:
         return total
     is_exact = total.lower == total.upper
-    lower = max(total.lower - foreign, 0)
+    lower = max(total.lower - dropped_rows, 0)
     return TotalRange(lower, lower if is_exact else total.upper)

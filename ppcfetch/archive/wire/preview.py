@@ -1,4 +1,9 @@
-"""What an ad looks like: the kinds of content that a row can have."""
+"""Extracts and validates the link to an ad's preview in a response from Google's ad archive.
+
+A preview shows what the ad looks like. The archive gives either the URL of a script that draws the
+ad, or an HTML snippet with an ``<img>`` or ``<iframe>``. An unusable preview does not raise: it is
+counted in an `Anomalies` object, which produces the page's warnings.
+"""
 
 import re
 
@@ -12,107 +17,110 @@ from ppcfetch.archive.wire.answer import Content
 
 MAX_MARKUP_LENGTH = 65_536
 
-_USUAL = re.compile(
+_USUAL_IMG_PATTERN = re.compile(
     r'<img src="(?P<src>[!#-%\'-;=?-~]+)" height="(?P<height>[0-9]+)" width="(?P<width>[0-9]+)">'
 )
-"""How the archive writes pictures today; no character in it needs unescaping."""
+"""Matches the exact ``<img>`` form that the archive uses, if the URL needs no HTML unescaping."""
 
-_LINK = re.compile(r"https?://[a-z0-9][a-z0-9.-]*(?::[0-9]{1,5})?(?=[/?#]|\Z)", re.IGNORECASE)
-_PIXELS = re.compile(r"\s*([0-9]{1,5})(?:px)?\s*", re.IGNORECASE | re.ASCII)
+_URL_START_PATTERN = re.compile(
+    r"https?://[a-z0-9][a-z0-9.-]*(?::[0-9]{1,5})?(?=[/?#]|\Z)", re.IGNORECASE
+)
+_PIXELS_PATTERN = re.compile(r"\s*([0-9]{1,5})(?:px)?\s*", re.IGNORECASE | re.ASCII)
 _MAX_DIGITS = 5
-_NOTHING = Preview(PreviewKind.NONE)
+_NO_PREVIEW = Preview(PreviewKind.NONE)
 
 Picture = tuple[str | None, str | None, str | None]
-"""The source, width and height of an ``<img>``, as written."""
+"""The raw src, width and height attributes of an ``<img>`` or ``<iframe>``."""
 
 
 def read_preview(content: Content | None, findings: Anomalies) -> Preview:
     """Return the preview in a row's content; its kind is NONE if there is no usable one."""
     if content is None:
         findings.note("row without content")
-        return _NOTHING
+        return _NO_PREVIEW
     if content.inline and content.inline.markup:
-        return _picture(content.inline.markup, findings)
+        return _parse_markup(content.inline.markup, findings)
     for script in (content.script, content.older):
         if script and script.address:
             return checked_preview(Preview(PreviewKind.SCRIPT, script.address), findings)
     findings.note("row without content")
-    return _NOTHING
+    return _NO_PREVIEW
 
 
 def read_img(markup: str) -> Picture | None:
-    """Return the first ``<img>`` outside of comments and scripts, or None."""
-    return _read_element("img", markup)
+    """Return the attributes of the first ``<img>`` outside comments and scripts, or None."""
+    return _parse_element("img", markup)
 
 
-def _read_element(tag: str, markup: str) -> Picture | None:
+def _parse_element(tag: str, markup: str) -> Picture | None:
     if len(markup) > MAX_MARKUP_LENGTH or not re.search(rf"<{tag}[\s/>]", markup, re.IGNORECASE):
         return None
     try:
-        # In a body: otherwise an XML declaration before the picture would count as the document's.
+        # Without <body>, a leading XML declaration would be taken to apply to the whole document.
         soup = BeautifulSoup(f"<body>{markup}", "lxml")
     except ParserRejectedMarkup:
         return None
-    img = soup.find(tag)
-    if not isinstance(img, Tag):
+    element = soup.find(tag)
+    if not isinstance(element, Tag):
         return None
-    src, width, height = (img.get(name) for name in ("src", "width", "height"))
-    return _word(src), _word(width), _word(height)
+    src, width, height = (element.get(name) for name in ("src", "width", "height"))
+    return _str_or_none(src), _str_or_none(width), _str_or_none(height)
 
 
 def read_usual_img(markup: str) -> Picture | None:
-    """Return the same as `read_img`, but faster, for the usual form; None for any other."""
-    usual = _USUAL.fullmatch(markup)
-    return (usual["src"], usual["width"], usual["height"]) if usual else None
+    """Parse the archive's usual ``<img>`` form, as a fast path for `read_img`; otherwise None."""
+    match = _USUAL_IMG_PATTERN.fullmatch(markup)
+    return (match["src"], match["width"], match["height"]) if match else None
 
 
-def _picture(markup: str, findings: Anomalies) -> Preview:
-    kind, picture = PreviewKind.IMAGE, read_usual_img(markup)
-    if picture is None:
-        markup = findings.text(markup, longest=MAX_MARKUP_LENGTH, name="inline content")
-        picture = read_img(markup)
-    if picture is None:
-        kind, picture = PreviewKind.PAGE, _read_element("iframe", markup)
-    if picture is None or picture[0] is None:
-        findings.note("inline content without a picture")
-        return _NOTHING
-    src, width, height = picture
+def _parse_markup(markup: str, anomalies: Anomalies) -> Preview:
+    kind, attributes = PreviewKind.IMAGE, read_usual_img(markup)
+    if attributes is None:
+        markup = anomalies.text(markup, longest=MAX_MARKUP_LENGTH, name="inline content")
+        attributes = read_img(markup)
+    if attributes is None:
+        kind, attributes = PreviewKind.PAGE, _parse_element("iframe", markup)
+    if attributes is None or attributes[0] is None:
+        anomalies.note("inline content without a picture")
+        return _NO_PREVIEW
+    src, width, height = attributes
     return checked_preview(
-        Preview(kind, src, width=_pixels(width), height=_pixels(height)), findings
+        Preview(kind, src, width=_parse_pixels(width), height=_parse_pixels(height)), anomalies
     )
 
 
 def checked_preview(preview: Preview, findings: Anomalies) -> Preview:
     """Return the preview if its URL is on a host of the archive, otherwise an empty one."""
-    address = preview.url or ""
-    if len(address) > MAX_ADDRESS_LENGTH or not _is_link(address):
+    url = preview.url or ""
+    if len(url) > MAX_ADDRESS_LENGTH or not _is_web_url(url):
         findings.note("preview that is not a web link")
-    elif not address.startswith(HOSTS[preview.kind]):
+    elif not url.startswith(HOSTS[preview.kind]):
         findings.note("preview outside the archive's own hosts")
     else:
         return preview
-    return _NOTHING
+    return _NO_PREVIEW
 
 
-def _is_link(address: str) -> bool:
-    """Return whether this is a web link. Methods of str take a tenth of the time of one regex."""
+def _is_web_url(url: str) -> bool:
+    """Return whether this is a valid http(s) URL. `str` methods are 10x faster than a regex."""
     return (
-        _LINK.match(address) is not None
-        and address.isascii()
-        and address.isprintable()
-        and not (" " in address or '"' in address or "<" in address)
-        and not (">" in address or "\\" in address)
+        _URL_START_PATTERN.match(url) is not None
+        and url.isascii()
+        and url.isprintable()
+        and not (" " in url or '"' in url or "<" in url)
+        and not (">" in url or "\\" in url)
     )
 
 
-def _word(value: object) -> str | None:
+def _str_or_none(value: object) -> str | None:
     return value if isinstance(value, str) else None
 
 
-def _pixels(text: str | None) -> int | None:
+def _parse_pixels(text: str | None) -> int | None:
+    """Parse a size such as ``300`` or ``300px``; None if it is zero, missing or invalid."""
     if text is None:
         return None
     if len(text) <= _MAX_DIGITS and text.isascii() and text.isdecimal():
         return int(text) or None
-    found = _PIXELS.fullmatch(text)
-    return int(found[1]) or None if found else None
+    match = _PIXELS_PATTERN.fullmatch(text)
+    return int(match[1]) or None if match else None

@@ -1,4 +1,4 @@
-"""What every request to the archive has in common."""
+"""The request type and form encoding that all endpoints of Google's ad archive share."""
 
 import json
 from collections.abc import Callable, Mapping
@@ -7,14 +7,14 @@ from typing import Generic, TypeVar
 from urllib.parse import urlencode
 
 CONTEXT = {"1": 1, "2": 0, "3": 2840}
-"""Commercial ads, as seen from the United States. Political ads are topic 2, which is not read."""
+"""Selects commercial ads, as seen from the United States. Political ads (topic 2) are not read."""
 
 Answer = TypeVar("Answer")
 
 
 @dataclass(frozen=True, slots=True)
 class Question(Generic[Answer]):
-    """A form, where to send it, and how to read the body of the answer."""
+    """A form, the path to post it to, and the function that parses the response body."""
 
     path: str
     form: bytes
@@ -22,5 +22,5 @@ class Question(Generic[Answer]):
 
 
 def form(request: Mapping[str, object]) -> bytes:
-    """Return a request as the archive expects it."""
+    """Encode a request as JSON in the form field ``f.req``."""
     return urlencode({"f.req": json.dumps(request, separators=(",", ":"))}).encode()

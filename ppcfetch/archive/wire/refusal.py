@@ -1,4 +1,4 @@
-"""Which error an answer without a page raises."""
+"""Translates HTTP errors, redirects and block pages from the ad archive into our exceptions."""
 
 import re
 from datetime import UTC, datetime, timedelta
@@ -18,9 +18,9 @@ from ppcfetch.errors import (
 MAX_DELAY = timedelta(hours=1)
 
 _MAX_HEADER_LENGTH = 64
-_REFUSED_CURSOR = b"continuation token"
-"""What the archive says with status 500 about a cursor that it does not know any more."""
-_WALLS = frozenset(
+_EXPIRED_CURSOR_TEXT = b"continuation token"
+"""The archive sends this text, with status 500, for a cursor that it no longer knows."""
+_BLOCKED_STATUSES = frozenset(
     {
         HTTPStatus.UNAUTHORIZED,
         HTTPStatus.FORBIDDEN,
@@ -28,25 +28,25 @@ _WALLS = frozenset(
         HTTPStatus.UNAVAILABLE_FOR_LEGAL_REASONS,
     }
 )
-_AUTHORITY = re.compile(r"(?:https?:)?//(?:[^/?#\\]*@)?([^/?#\\@]*)", re.IGNORECASE)
+_URL_HOST_PATTERN = re.compile(r"(?:https?:)?//(?:[^/?#\\]*@)?([^/?#\\@]*)", re.IGNORECASE)
 
 
 def refuse(reply: Reply, *, now: datetime) -> None:
-    """Raise unless the answer can be a page; a requested delay is limited to an hour.
+    """Raise if the response is an HTTP error, a redirect or HTML. Retry-After is capped at 1 h.
 
     Raises: ArchiveBlocked, ArchiveThrottled, ArchiveRejected, ArchiveUnavailable.
     """
     status = reply.status
     if status == HTTPStatus.OK:
-        _refuse_html(reply)
+        _raise_if_html(reply)
     elif HTTPStatus.MULTIPLE_CHOICES <= status < HTTPStatus.BAD_REQUEST:
-        raise ArchiveBlocked(f"the archive redirects us ({status}{_target(reply)})")
-    elif status in _WALLS:
+        raise ArchiveBlocked(f"the archive redirects us ({status}{_describe_redirect(reply)})")
+    elif status in _BLOCKED_STATUSES:
         raise ArchiveBlocked(f"the archive refuses this address ({status})")
     elif status == HTTPStatus.TOO_MANY_REQUESTS:
         delay = retry_after(reply.headers.get("retry-after"), now=now)
         raise ArchiveThrottled(f"the archive asks for fewer calls ({status})", retry_after=delay)
-    elif status == HTTPStatus.BAD_REQUEST or _REFUSED_CURSOR in reply.body:
+    elif status == HTTPStatus.BAD_REQUEST or _EXPIRED_CURSOR_TEXT in reply.body:
         raise ArchiveRejected(f"the archive rejects the request: {error_text(reply.body)}")
     else:
         delay = retry_after(reply.headers.get("retry-after"), now=now)
@@ -71,9 +71,11 @@ def retry_after(
     return min(max(delay, timedelta(0)), longest)
 
 
-def _refuse_html(reply: Reply) -> None:
-    kind = reply.headers.get("content-type", "").strip().lower()
-    if json_text(reply.body)[:1] == b"<" or (kind.startswith("text/html") and not _is_json(reply)):
+def _raise_if_html(reply: Reply) -> None:
+    content_type = reply.headers.get("content-type", "").strip().lower()
+    if json_text(reply.body)[:1] == b"<" or (
+        content_type.startswith("text/html") and not _is_json(reply)
+    ):
         raise ArchiveBlocked("the archive answers with a web page instead of data")
 
 
@@ -82,7 +84,7 @@ def _is_json(reply: Reply) -> bool:
     return json_text(reply.body)[:1] in {b"", b"{"}
 
 
-def _target(reply: Reply) -> str:
-    """Return the host of a redirect; its query can contain our address."""
-    found = _AUTHORITY.match(reply.headers.get("location", ""))
-    return f" to {one_line(found[1], 80)}" if found else ""
+def _describe_redirect(reply: Reply) -> str:
+    """Return " to HOST" for a redirect, omitting the query, which may contain our IP address."""
+    match = _URL_HOST_PATTERN.match(reply.headers.get("location", ""))
+    return f" to {one_line(match[1], 80)}" if match else ""

@@ -1,6 +1,6 @@
-"""SearchApi, a provider of the archive. Its details of ads have no confirmed shape.
+"""SearchApi, a paid provider of the ad archive. Start at `client`.
 
-Start at `client`.
+Ad details are not supported, because their response format is unconfirmed.
 """
 
 from ppcfetch.archive.sources.source import Feature, Source

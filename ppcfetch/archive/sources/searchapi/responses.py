@@ -1,7 +1,9 @@
-"""What SearchApi's responses mean.
+"""Parses the JSON responses of SearchApi, a paid provider of Google's ad archive.
 
-Source: its documentation, one recorded page, and the code of its users. No recording shows that
-nothing was found, so only a response that says so in as many words, or with a zero, counts.
+The structs mirror its JSON, as known from its documentation, one recorded page and its users' code.
+A struct's `descriptive` lists non-essential fields, whose invalid values `decode_as` drops with a
+warning. We have no recording of an empty result, so a response counts as empty only if it says so
+explicitly, in words or with a zero count.
 """
 
 from datetime import datetime
@@ -29,7 +31,7 @@ from ppcfetch.archive.wire.answer import decode_as
 from ppcfetch.archive.wire.names import suggested_advertiser, suggestions_of
 
 MAX_SUGGESTIONS = SEARCHAPI.max_suggestions
-_TITLE = SEARCHAPI.title
+_PROVIDER = SEARCHAPI.title
 
 
 class _Range(msgspec.Struct):
@@ -66,7 +68,7 @@ class _Ad(msgspec.Struct):
     details_script_link: str | None = None
 
 
-class _Information(msgspec.Struct):
+class _SearchInfo(msgspec.Struct):
     total_results: int | None = None
 
 
@@ -74,8 +76,8 @@ class _Pagination(msgspec.Struct):
     next_page_token: str | None = None
 
 
-class _Search(Envelope):
-    search_information: _Information | None = None
+class _SearchResponse(Envelope):
+    search_information: _SearchInfo | None = None
     ad_creatives: list[_Ad | None] | None = None
     pagination: _Pagination | None = None
 
@@ -84,7 +86,7 @@ class _Domain(msgspec.Struct):
     name: str | None = None
 
 
-class _Names(Envelope):
+class _SuggestionsResponse(Envelope):
     advertisers: list[_Advertiser | None] | None = None
     domains: list[_Domain | None] | None = None
 
@@ -99,7 +101,7 @@ class _Credits(msgspec.Struct):
 
     @property
     def searches_left(self) -> int | None:
-        """The unused allowance and the credits, which older responses do not add up."""
+        """The unused monthly allowance plus one-off credits. Older responses lack this sum."""
         if self.remaining_searches is not None:
             return self.remaining_searches
         if self.monthly_allowance is None or self.current_month_usage is None:
@@ -120,7 +122,7 @@ class _Subscription(msgspec.Struct):
     period_end: str | None = None
 
 
-class _Me(Envelope):
+class _AccountResponse(Envelope):
     account: _Credits | None = None
     api_usage: _Usage | None = None
     subscription: _Subscription | None = None
@@ -131,56 +133,58 @@ def read_page(body: bytes, *, now: datetime, query: Query | None = None) -> Arch
 
     Raises: ArchiveUnavailable, ArchiveUnreadable.
     """
-    findings = Anomalies()
-    search = decode_as(_Search, body, findings)
-    search.require_success(_TITLE)
-    total = (search.search_information or _Information()).total_results
-    cursor = search.pagination and search.pagination.next_page_token
-    if search.ad_creatives is None or not (search.ad_creatives or cursor):
-        counts_none = total == 0 or (total is None and search.ad_creatives == [])
-        if search.says_no_results or (counts_none and search.status and not search.error):
+    anomalies = Anomalies()
+    response = decode_as(_SearchResponse, body, anomalies)
+    response.require_success(_PROVIDER)
+    total = (response.search_information or _SearchInfo()).total_results
+    cursor = response.pagination and response.pagination.next_page_token
+    if response.ad_creatives is None or not (response.ad_creatives or cursor):
+        has_zero_count = total == 0 or (total is None and response.ad_creatives == [])
+        if response.says_no_results or (has_zero_count and response.status and not response.error):
             return NOTHING
-        raise search.unknown(_TITLE, "ad_creatives")
+        raise response.unknown(_PROVIDER, "ad_creatives")
     return page_of(
-        [_listed(ad) if ad else None for ad in search.ad_creatives or ()],
+        [_to_listed_ad(ad) if ad else None for ad in response.ad_creatives or ()],
         next_cursor=cursor or None,
         total=total,
         query=query,
         now=now,
-        findings=findings,
+        findings=anomalies,
     )
 
 
 def read_suggestions(body: bytes) -> Suggestions | None:
-    """Return the well-formed suggestions, None if SearchApi says that there are none.
+    """Parse the advertisers and domains found by name; None if SearchApi reports no matches.
 
-    Raises: ArchiveUnavailable, ArchiveUnreadable.
+    Malformed entries are dropped. Raises: ArchiveUnavailable, ArchiveUnreadable.
     """
-    names = decode_as(_Names, body, Anomalies())
-    names.require_success(_TITLE)
-    if not names.advertisers and not names.domains:
-        if names.says_no_results or ([] in (names.advertisers, names.domains) and not names.error):
+    response = decode_as(_SuggestionsResponse, body, Anomalies())
+    response.require_success(_PROVIDER)
+    if not response.advertisers and not response.domains:
+        if response.says_no_results or (
+            [] in (response.advertisers, response.domains) and not response.error
+        ):
             return None
-        raise names.unknown(_TITLE, "advertisers")
+        raise response.unknown(_PROVIDER, "advertisers")
     advertisers = [
-        suggested_advertiser(one.id, one.name, one.region, (size.lower, size.upper))
-        for one in filter(None, names.advertisers or ())
-        for size in [one.ads_count or _Range()]
+        suggested_advertiser(entry.id, entry.name, entry.region, (ad_count.lower, ad_count.upper))
+        for entry in filter(None, response.advertisers or ())
+        for ad_count in [entry.ads_count or _Range()]
     ]
-    domains = [one.name for one in names.domains or () if one and one.name]
+    domains = [domain.name for domain in response.domains or () if domain and domain.name]
     return suggestions_of(advertisers, domains, limit=MAX_SUGGESTIONS)
 
 
 def read_account(body: bytes) -> Account:
-    """Return what is left of the plan. Raises: ArchiveUnavailable, ArchiveUnreadable."""
-    me = decode_as(_Me, body, Anomalies())
-    plan, usage = me.account or _Credits(), me.api_usage or _Usage()
-    left = count_of(plan.searches_left)
-    if left is None:
-        raise me.unknown(_TITLE, "account.remaining_credits")
-    renews_on = day_of((me.subscription or _Subscription()).period_end)
+    """Parse the account's limits and usage. Raises: ArchiveUnavailable, ArchiveUnreadable."""
+    response = decode_as(_AccountResponse, body, Anomalies())
+    plan, usage = response.account or _Credits(), response.api_usage or _Usage()
+    searches_left = count_of(plan.searches_left)
+    if searches_left is None:
+        raise response.unknown(_PROVIDER, "account.remaining_credits")
+    renews_on = day_of((response.subscription or _Subscription()).period_end)
     return Account(
-        left,
+        searches_left,
         per_month=count_of(plan.monthly_allowance) or None,
         per_hour=count_of(usage.hourly_rate_limit) or None,
         renews_on=renews_on,
@@ -189,7 +193,7 @@ def read_account(body: bytes) -> Account:
     )
 
 
-def _listed(ad: _Ad) -> ListedAd:
+def _to_listed_ad(ad: _Ad) -> ListedAd:
     advertiser, image = ad.advertiser or _Advertiser(), ad.image or _Image()
     return ListedAd(
         advertiser=advertiser.id,

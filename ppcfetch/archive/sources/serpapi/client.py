@@ -1,4 +1,7 @@
-"""What is sent to SerpApi. It takes the key only in the URL, so no URL may be shown or logged."""
+"""Builds requests to SerpApi, a paid provider of the ad archive.
+
+SerpApi accepts the API key only in the URL, so request URLs must never be shown or logged.
+"""
 
 from collections.abc import Mapping
 from functools import partial
@@ -14,43 +17,47 @@ from ppcfetch.archive.wire.page import PAGE_SIZE
 from ppcfetch.errors import DetailsFailed
 from ppcfetch.words import _
 
-_SEARCH = "/search.json"
-_LISTING = "google_ads_transparency_center"
+_SEARCH_PATH = "/search.json"
+_ENGINE = "google_ads_transparency_center"
 
 
 class Client(ProviderClient):
-    """The client of SerpApi, which repeats a response from its cache for an hour, for free."""
+    """The client of SerpApi, which caches responses for an hour and serves them again for free."""
 
     def details(self, advertiser_id: str, creative_id: str, *, via: str | None = None) -> AdDetails:
         """Return an ad's countries. Raises: DetailsFailed; what `page` raises."""
-        asked = {
-            "engine": f"{_LISTING}_ad_details",
+        parameters = {
+            "engine": f"{_ENGINE}_ad_details",
             "advertiser_id": advertiser_id,
             "creative_id": creative_id,
         }
         get: Get[AdDetails | None] = self._getter(*self._begin(via))
-        found = get(_SEARCH, asked, responses.read_details)
-        if found is None:
-            # Its words for an unknown ad are the same as for a failure.
+        details = get(_SEARCH_PATH, parameters, responses.read_details)
+        if details is None:
+            # SerpApi reports an unknown ad and a failure with the same message.
             raise DetailsFailed(_("SerpApi gave no details for this ad. Try again later."))
-        return found
+        return details
 
     def advertiser(self, advertiser_id: str, *, via: str | None = None) -> Advertiser | None:
         """Return an advertiser's profile, or None for an unknown ID. It counts as two searches."""
-        egress, by = self._begin(via)
-        asked: Parameters = {
-            "engine": _LISTING,
+        egress, deadline = self._begin(via)
+        parameters: Parameters = {
+            "engine": _ENGINE,
             "advertiser_id": advertiser_id,
             "get_advertiser": "true",
             "num": 1,
         }
-        get: Get[Advertiser | None] = self._getter(egress, by)
-        found = get(_SEARCH, asked, partial(responses.read_advertiser, advertiser_id=advertiser_id))
+        get: Get[Advertiser | None] = self._getter(egress, deadline)
+        profile = get(
+            _SEARCH_PATH,
+            parameters,
+            partial(responses.read_advertiser, advertiser_id=advertiser_id),
+        )
         for _extra in range(self.source.profile_cost - 1):
             self._on_extra(egress.name)
-        if found is None:
-            self._confirm(egress, by)
-        return found
+        if profile is None:
+            self._confirm(egress, deadline)
+        return profile
 
     def _account(self, get: Get[Account]) -> Account:
         return get("/account.json", {}, responses.read_account)
@@ -58,8 +65,8 @@ class Client(ProviderClient):
     def _search(
         self, get: Get[ArchivePage], query: Query, cursor: str | None, *, any_domain: bool
     ) -> ArchivePage:
-        asked = {
-            "engine": _LISTING,
+        parameters = {
+            "engine": _ENGINE,
             "advertiser_id" if query.domain.advertiser_id else "text": query.domain.name,
             "region": query.region and REGIONS[query.region],
             "platform": query.platform and query.platform.upper(),
@@ -67,8 +74,10 @@ class Client(ProviderClient):
             "next_page_token": cursor,
             "no_cache": "true" if query.bypasses_cache else None,
         }
-        read = partial(responses.read_page, now=self._now(), query=None if any_domain else query)
-        page = get(_SEARCH, {name: value for name, value in asked.items() if value}, read)
+        parse = partial(responses.read_page, now=self._now(), query=None if any_domain else query)
+        page = get(
+            _SEARCH_PATH, {name: value for name, value in parameters.items() if value}, parse
+        )
         if cursor is None:
             require_cursor(page, "serpapi_pagination.next_page_token")
         return page

@@ -1,6 +1,8 @@
-"""What SerpApi's responses mean.
+"""Parses the JSON responses of SerpApi, a paid provider of Google's ad archive.
 
-Source: its documentation, and recorded responses. Links to SerpApi in them are never read.
+The structs mirror its JSON, as known from its documentation and recorded responses. Links back to
+SerpApi are ignored. A struct's `descriptive` lists non-essential fields, whose invalid values
+`decode_as` drops with a warning.
 """
 
 import re
@@ -30,8 +32,8 @@ from ppcfetch.archive.wire.details import numbered_day
 from ppcfetch.archive.wire.names import country_code, stored_name
 from ppcfetch.errors import ArchiveUnreadable
 
-_TITLE = SERPAPI.title
-_RANGE = re.compile(r"([0-9]{1,18}) ?[-–] ?([0-9]{1,18})")
+_PROVIDER = SERPAPI.title
+_RANGE_PATTERN = re.compile(r"([0-9]{1,18}) ?[-–] ?([0-9]{1,18})")
 _UNIX_TIMES = range(10**9, 10**10)
 
 
@@ -67,7 +69,7 @@ class _Region(msgspec.Struct):
     times_shown: str | None = None
 
 
-class _Information(msgspec.Struct):
+class _SearchInfo(msgspec.Struct):
     descriptive: ClassVar = ("format", "ad_funded_by", "regions")
 
     total_results: int | None = None
@@ -91,7 +93,7 @@ class _Profile(msgspec.Struct):
 
 
 class _Response(Envelope):
-    search_information: _Information | None = None
+    search_information: _SearchInfo | None = None
 
     @property
     def found_nothing(self) -> bool:
@@ -99,14 +101,14 @@ class _Response(Envelope):
         return self.says_no_results or state == "Fully empty"
 
 
-class _Search(_Response):
+class _SearchResponse(_Response):
     ad_creatives: list[_Ad | None] | None = None
     serpapi_pagination: _Pagination | None = None
     advertiser: _Profile | None = None
 
 
-class _Account(Envelope):
-    """The response also repeats the key and an e-mail address, which are not read."""
+class _AccountResponse(Envelope):
+    """The account's limits. The API key and e-mail address in the response are not read."""
 
     total_searches_left: int | None = None
     searches_per_month: int | None = None
@@ -120,67 +122,69 @@ def read_page(body: bytes, *, now: datetime, query: Query | None = None) -> Arch
 
     Raises: ArchiveUnavailable, ArchiveUnreadable.
     """
-    findings = Anomalies()
-    search = _search_in(body, findings)
-    cursor = search.serpapi_pagination and search.serpapi_pagination.next_page_token
-    if search.ad_creatives is None or not (search.ad_creatives or cursor):
-        if search.found_nothing:
+    anomalies = Anomalies()
+    response = _decode_search(body, anomalies)
+    cursor = response.serpapi_pagination and response.serpapi_pagination.next_page_token
+    if response.ad_creatives is None or not (response.ad_creatives or cursor):
+        if response.found_nothing:
             return NOTHING
-        raise search.unknown(_TITLE, "ad_creatives")
+        raise response.unknown(_PROVIDER, "ad_creatives")
     return page_of(
-        [_listed(ad) if ad else None for ad in search.ad_creatives or ()],
+        [_to_listed_ad(ad) if ad else None for ad in response.ad_creatives or ()],
         next_cursor=cursor or None,
-        total=(search.search_information or _Information()).total_results,
+        total=(response.search_information or _SearchInfo()).total_results,
         query=query,
         now=now,
-        findings=findings,
+        findings=anomalies,
     )
 
 
 def read_details(body: bytes) -> AdDetails | None:
-    """Return an ad's countries; None if SerpApi does not find the ad.
+    """Parse an ad's countries and funder name; None if SerpApi does not find the ad.
 
-    Its variants are left out: only some have a preview, so their number would be wrong.
+    The ad's variants are omitted: only some have a preview, so their number would be wrong.
 
     Raises: ArchiveUnavailable, ArchiveUnreadable.
     """
-    findings = Anomalies()
-    search = decode_as(_Response, body, findings)
-    search.require_success(_TITLE)
-    about = search.search_information
-    # For an ad without variants, the error says "no results" beside its regions.
-    if (search.found_nothing and not (about and about.regions)) or (about is None and search.error):
+    anomalies = Anomalies()
+    response = decode_as(_Response, body, anomalies)
+    response.require_success(_PROVIDER)
+    info = response.search_information
+    # An ad without variants comes with a "no results" error even though its regions are listed.
+    if (response.found_nothing and not (info and info.regions)) or (
+        info is None and response.error
+    ):
         return None
-    if about is None or about == _Information():
-        raise search.unknown(_TITLE, "search_information")
+    if info is None or info == _SearchInfo():
+        raise response.unknown(_PROVIDER, "search_information")
     countries = {
-        COUNTRIES[one.region]: _exposure(one)
-        for one in about.regions or ()
-        if one.region in COUNTRIES
+        COUNTRIES[entry.region]: _parse_exposure(entry)
+        for entry in info.regions or ()
+        if entry.region in COUNTRIES
     }
     return AdDetails(
-        countries=None if about.regions is None else countries,
-        payer=stored_name(about.ad_funded_by),
-        lacks_country=any(region.region is None for region in about.regions or ()),
-        warnings=findings.warnings(),
+        countries=None if info.regions is None else countries,
+        payer=stored_name(info.ad_funded_by),
+        lacks_country=any(region.region is None for region in info.regions or ()),
+        warnings=anomalies.warnings(),
     )
 
 
 def read_advertiser(body: bytes, *, advertiser_id: str) -> Advertiser | None:
-    """Return an advertiser's profile; None if SerpApi finds neither that nor an ad.
+    """Return an advertiser's profile; None if SerpApi finds neither a profile nor an ad.
 
     Raises: ArchiveUnavailable, ArchiveUnreadable.
     """
-    search = _search_in(body, Anomalies())
-    profile = search.advertiser
+    response = _decode_search(body, Anomalies())
+    profile = response.advertiser
     if profile is None or profile == _Profile():
-        if search.ad_creatives:
+        if response.ad_creatives:
             return Advertiser(advertiser_id, None)
-        if search.found_nothing:
+        if response.found_nothing:
             return None
-        raise search.unknown(_TITLE, "advertiser")
+        raise response.unknown(_PROVIDER, "advertiser")
     if profile.id != advertiser_id:
-        message = f"{_TITLE}'s response is about another advertiser"
+        message = f"{_PROVIDER}'s response is about another advertiser"
         raise ArchiveUnreadable(message, field="advertiser.id")
     return Advertiser(
         advertiser_id,
@@ -191,13 +195,13 @@ def read_advertiser(body: bytes, *, advertiser_id: str) -> Advertiser | None:
 
 
 def read_account(body: bytes) -> Account:
-    """Return what is left of the plan. Raises: ArchiveUnavailable, ArchiveUnreadable."""
-    account = decode_as(_Account, body, Anomalies())
-    left = count_of(account.total_searches_left)
-    if left is None:
-        raise account.unknown(_TITLE, "total_searches_left")
+    """Parse the account's limits and usage. Raises: ArchiveUnavailable, ArchiveUnreadable."""
+    account = decode_as(_AccountResponse, body, Anomalies())
+    searches_left = count_of(account.total_searches_left)
+    if searches_left is None:
+        raise account.unknown(_PROVIDER, "total_searches_left")
     return Account(
-        left,
+        searches_left,
         per_month=count_of(account.searches_per_month) or None,
         per_hour=count_of(account.account_rate_limit_per_hour) or None,
         renews_on=day_of(account.plan_renewal_date),
@@ -205,13 +209,13 @@ def read_account(body: bytes) -> Account:
     )
 
 
-def _search_in(body: bytes, findings: Anomalies) -> _Search:
-    search = decode_as(_Search, body, findings)
-    search.require_success(_TITLE)
-    return search
+def _decode_search(body: bytes, anomalies: Anomalies) -> _SearchResponse:
+    response = decode_as(_SearchResponse, body, anomalies)
+    response.require_success(_PROVIDER)
+    return response
 
 
-def _listed(ad: _Ad) -> ListedAd:
+def _to_listed_ad(ad: _Ad) -> ListedAd:
     return ListedAd(
         advertiser=ad.advertiser_id,
         creative=ad.ad_creative_id,
@@ -225,17 +229,18 @@ def _listed(ad: _Ad) -> ListedAd:
     )
 
 
-def _exposure(region: _Region) -> Exposure:
-    times = _RANGE.fullmatch((region.times_shown or "").replace(",", ""))
+def _parse_exposure(region: _Region) -> Exposure:
+    """Return when and how often an ad was shown in a region."""
+    bounds = _RANGE_PATTERN.fullmatch((region.times_shown or "").replace(",", ""))
     return Exposure(
-        first_day=_day(region.first_shown),
-        last_day=_day(region.last_shown),
-        impressions=Impressions(int(times[1]) or None, int(times[2])) if times else None,
+        first_day=_parse_day(region.first_shown),
+        last_day=_parse_day(region.last_shown),
+        impressions=Impressions(int(bounds[1]) or None, int(bounds[2])) if bounds else None,
     )
 
 
-def _day(number: int | None) -> date | None:
-    """Return a day that is recorded as 20261130, although it is documented as a Unix time."""
+def _parse_day(number: int | None) -> date | None:
+    """Parse a date given as 20261130 (seen in recordings) or as a Unix time (as documented)."""
     if number is not None and number in _UNIX_TIMES:
         return datetime.fromtimestamp(number, UTC).date()
     return numbered_day(number)
