@@ -1,5 +1,11 @@
-"""How many ads a domain runs day by day, and when it launches, cuts back, stops and returns.
+"""Count a domain's running ads by day, and detect big changes in their number.
 
-Start at `counts`. `rules` finds the acts, `recount` gives them their figures, `comparison`
-gives a period its two numbers, and `change_words` puts those into words.
+- An ad is *running* from its first showing until three days after its last, because the archive
+  lags: last shown on 10 May, it runs until 13 May. Users see this daily *count*.
+- A day's *level* is the number of ads without those three extra days. The rules compare levels.
+- An *act* is a launch, new format, cutback, stop or return: "Oak launched 25 video ads".
+- A *fall* is a cutback or a stop.
+
+Start at `counts`. `rules` detects acts, and `recount` computes their displayed figures.
+`comparison` compares a period with the previous one, and `change_words` describes the result.
 """

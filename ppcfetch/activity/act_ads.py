@@ -1,4 +1,9 @@
-"""Read whose ads an act consists of, and some of them as examples."""
+"""Find the advertisers behind an act, and pick example ads, for `tracking.events.act_store`.
+
+An act is a big change in the number of a domain's ads, such as a launch; a fall is a cutback or a
+stop (see `ppcfetch.activity`). Several advertiser accounts may run ads for one domain, so each is
+classified as advertising for the domain's owner or not.
+"""
 
 from collections.abc import Sequence
 from datetime import date, timedelta
@@ -14,20 +19,24 @@ from ppcfetch.archive.ad_codes import FORMAT_CODES
 from ppcfetch.days import start_of
 from ppcfetch.verdicts.accounts import read_records
 
-# The examples are spread evenly, so that they show what most of the ads say.
-_ADVERTISERS = """
+# One row per advertiser, the largest first. Ordering by hash makes the examples a representative
+# sample of the advertiser's ads.
+_ADVERTISERS_SQL = """
 SELECT advertiser_id, count(*) AS ads,
     (array_agg(creative_id ORDER BY hashtext(creative_id)))[1 : :examples] AS creative_ids
 FROM ads
 WHERE format = ANY(CAST(:formats AS smallint[])) AND domain = :domain AND {days}
 GROUP BY advertiser_id ORDER BY count(*) DESC, advertiser_id LIMIT 50
 """
-_OF_STARTED = text(_ADVERTISERS.format(days="first_shown >= :since AND first_shown < :until"))
-_OF_ENDED = text(_ADVERTISERS.format(days="last_shown >= :since AND last_shown < :until"))
-_OF_SHOWN = text(_ADVERTISERS.format(days="last_shown >= :since AND first_shown < :until"))
+_COUNT_STARTED = text(
+    _ADVERTISERS_SQL.format(days="first_shown >= :since AND first_shown < :until")
+)
+_COUNT_ENDED = text(_ADVERTISERS_SQL.format(days="last_shown >= :since AND last_shown < :until"))
+_COUNT_SHOWN = text(_ADVERTISERS_SQL.format(days="last_shown >= :since AND first_shown < :until"))
 
-# The first is the main account: of those that were there by then, the largest without the act.
-_ACCOUNTS = text("""
+# The domain's main account, then one row per other account with ads in the act. The main account is
+# the one with most ads outside the act, among those that existed by the act's end.
+_SELECT_ACCOUNTS = text("""
 WITH accounts AS (
     SELECT advertiser_id, first_shown, coalesce(act.ads, 0) AS act_ads,
         held.ads - coalesce(act.ads, 0) AS other_ads
@@ -48,6 +57,8 @@ FROM ranked WHERE place = 1 OR act_ads > 0 ORDER BY place
 
 
 class _ActAds(NamedTuple):
+    """Each advertiser's contribution to an act, and example ads from one of the advertisers."""
+
     shares: Sequence[Share] = ()
     advertiser_id: str | None = None
     creative_ids: Sequence[str] = ()
@@ -56,46 +67,59 @@ class _ActAds(NamedTuple):
 def read_act_ads(
     connection: Connection, domain: str, found: DatedAct, day: date, *, examples: int
 ) -> _ActAds:
-    """Return the advertisers of an act on a day, and examples of its ads unless it is a fall."""
+    """Return the advertisers of the act `found`, whose calendar date is `day`.
+
+    Except for a fall, also return up to `examples` ad IDs. They come from the owner's largest
+    account if the act is mostly the owner's, and otherwise from the largest third party.
+    """
     first, last = days_of_ads(found.kind, day, found.act)
     is_fall, is_of_new_ads = found.kind in FALLS, found.act.is_of_new_ads(found.ads)
     formats = found.act.started if is_of_new_ads else FORMAT_CODES
-    values = {
+    parameters = {
         "domain": domain,
-        "formats": [FORMAT_CODES[one] for one in formats],
+        "formats": [FORMAT_CODES[ad_format] for ad_format in formats],
         "since": start_of(first),
         "until": start_of(last + timedelta(days=1)),
         "examples": examples,
     }
-    statement = _OF_ENDED if is_fall else _OF_STARTED if is_of_new_ads else _OF_SHOWN
-    if not (rows := connection.execute(statement, values).all()):
+    statement = _COUNT_ENDED if is_fall else _COUNT_STARTED if is_of_new_ads else _COUNT_SHOWN
+    if not (rows := connection.execute(statement, parameters).all()):
         return _ActAds()
-    values |= {"ids": [one.advertiser_id for one in rows], "ads": [one.ads for one in rows]}
-    owners = _read_owners(connection, values, is_recent=TODAY - found.day <= LATE)
-    # A name counts for more as an account grows older, but that changes no stored act.
-    stored = {one.advertiser_id: one.is_owners for one in found.act.shares}
-    owners = {one for one, *_ads in rows if stored.get(one, one in owners)}
-    shares = [Share(one.advertiser_id, one.ads, one.advertiser_id in owners) for one in rows]
+    parameters |= {"ids": [row.advertiser_id for row in rows], "ads": [row.ads for row in rows]}
+    owner_ids = _read_owner_ids(connection, parameters, is_recent=TODAY - found.day <= LATE)
+    # Keep a stored classification, although an account's name gains credibility with age.
+    was_owner = {share.advertiser_id: share.is_owners for share in found.act.shares}
+    owner_ids = {
+        account_id
+        for account_id, *_ads in rows
+        if was_owner.get(account_id, account_id in owner_ids)
+    }
+    shares = [Share(row.advertiser_id, row.ads, row.advertiser_id in owner_ids) for row in rows]
     is_owners = is_owners_act(shares, {})
-    shown = next((one for one in rows if (one.advertiser_id in owners) == is_owners), rows[0])
-    return _ActAds(shares) if is_fall else _ActAds(shares, shown.advertiser_id, shown.creative_ids)
+    sampled = next((row for row in rows if (row.advertiser_id in owner_ids) == is_owners), rows[0])
+    return (
+        _ActAds(shares) if is_fall else _ActAds(shares, sampled.advertiser_id, sampled.creative_ids)
+    )
 
 
-def _read_owners(connection: Connection, values: dict[str, Any], *, is_recent: bool) -> set[str]:
-    domain, accounts = values["domain"], connection.execute(_ACCOUNTS, values).all()
+def _read_owner_ids(
+    connection: Connection, parameters: dict[str, Any], *, is_recent: bool
+) -> set[str]:
+    """Return the IDs of the accounts that seem to advertise for the domain's owner."""
+    domain, accounts = parameters["domain"], connection.execute(_SELECT_ACCOUNTS, parameters).all()
     if len(accounts) <= 1:
-        return set(values["ids"])
+        return set(parameters["ids"])
     main = accounts[0]
-    records = read_records(connection, [(domain, one.advertiser_id) for one in accounts])
+    records = read_records(connection, [(domain, account.advertiser_id) for account in accounts])
     return {
-        one.advertiser_id
-        for one in accounts
-        if one is main
+        account.advertiser_id
+        for account in accounts
+        if account is main
         or is_owners_account(
-            records[domain, one.advertiser_id],
+            records[domain, account.advertiser_id],
             records[domain, main.advertiser_id],
-            has_main_name=one.name is not None and one.name == main.name,
-            other_share=one.other_share,
+            has_main_name=account.name is not None and account.name == main.name,
+            other_share=account.other_share,
             is_recent=is_recent,
         )
     }

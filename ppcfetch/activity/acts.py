@@ -1,4 +1,8 @@
-"""An act: a launch, a cutback, a stop, a return or a new format, with its numbers."""
+"""Data types and date rules for acts, the big changes in the number of a domain's running ads.
+
+An act is a launch, new format, cutback, stop or return; cutbacks and stops are *falls*. Google's
+archive lists some ads late, so an act is only *established* (certain) days after it happened.
+"""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
@@ -10,54 +14,55 @@ from ppcfetch.archive.ad import AdFormat
 from ppcfetch.news_kinds import Kind
 
 FALLS = frozenset({Kind.ADS_CUT_BACK, Kind.ADS_STOPPED})
-"""The acts that are about ads which ended. The others are about ads which began."""
+"""The kinds of act in which ads ended. In all other kinds, ads began."""
 
 
 class Share(NamedTuple):
-    """One advertiser's part in an act."""
+    """One advertiser's contribution to an act, as a number of ads."""
 
     advertiser_id: str
     ads: int
     is_owners: bool
-    """Whether the evidence says that it advertises for the domain's owner."""
+    """Whether the account seems to advertise for the domain's owner, ignoring users' verdicts."""
 
 
 @dataclass(frozen=True, slots=True)
 class Act:
-    """What the event of an act stores beside its kind and day."""
+    """The figures of an act, stored as JSON in its event."""
 
     before: int
-    """The count on the day before its first new ads, or on the day of a fall."""
+    """The running ads on the day before the first new ads, or on the last day before a fall."""
     after: int
-    """The count once the ads that ended with it no longer count, or at the last check."""
+    """The running ads once those that ended with the act have dropped out, or at the last check."""
     started: Mapping[AdFormat, int] = field(default_factory=dict, hash=False)
-    """The ads that it has started."""
+    """The number of new ads, by format."""
     days: int = 1
-    """Over how many days, from the event's day on, those ads started, or a cutback's ended."""
+    """Over how many days, from the event's day on, the ads started (or, in a cutback, ended)."""
     absent_days: int = 0
-    """How long there had been no ad before a return, or at least none of a new format."""
+    """The days without any ad before a return; for a new format, the minimum days without it."""
     established_after: int = 0
     """The days from the event's day until it was certain."""
     shares: Sequence[Share] = ()
-    """Of the advertisers with the most of its ads."""
+    """The contributions of the advertisers with the most ads in the act."""
     new_formats: Sequence[AdFormat] = ()
-    """The new ones among the formats of `started`, if those are not all."""
+    """Which formats in `started` are new. Set only for a new format, unless all of them are new."""
 
     @property
     def size(self) -> float:
-        """A factor from 1 to 3 for ranking, by the share of the running ads that came or went."""
+        """A ranking factor from 1 to 3 that grows with the fraction of ads gained or lost."""
         return 1 + 2 * abs(self.after - self.before) / max(self.before, self.after, MANY_ADS)
 
     def is_of_new_ads(self, ads: int) -> bool:
-        """Return whether most of the act's ads are new ones. A return may only resume old ones."""
+        """Return whether most of the act's `ads` are new. A return may just resume old ads."""
         return 2 * sum(self.started.values()) > ads
 
 
 class DatedAct(NamedTuple):
-    """An act on a day of a series: the first day of new ads, or the last day before a fall."""
+    """An act with its kind and day."""
 
     kind: Kind
     day: int
+    """The first day of the new ads, or the last before a fall, as an index into `counts.Series`."""
     act: Act
 
     @property
@@ -77,11 +82,14 @@ def days_of_ads(kind: Kind, day: date, act: Act) -> tuple[date, date]:
 
 
 def established_on(kind: Kind, day: date, act: Act) -> date:
-    """Return when an act became certain. If it was found months late, when it could have."""
-    wait = act.established_after
-    if wait > STALE:
-        wait = act.days - 1 + (SETTLED if kind in FALLS else RUNNING)
-    return day + timedelta(days=wait)
+    """Return the day on which an act became certain.
+
+    For an act that was detected months late, return the earliest day on which it could have been.
+    """
+    wait_days = act.established_after
+    if wait_days > STALE:
+        wait_days = act.days - 1 + (SETTLED if kind in FALLS else RUNNING)
+    return day + timedelta(days=wait_days)
 
 
 def dated_from(kind: Kind, day: date) -> date:
@@ -90,10 +98,14 @@ def dated_from(kind: Kind, day: date) -> date:
 
 
 def lead_day(kind: Kind, day: date, act: Act, tracked_from: date) -> date:
-    """Return the one day that a period must include for an act to lead its report.
+    """Return the day that a report's period must include for the act to open that report.
 
-    That is the day on which the act was established, since earlier reports were sent without it.
-    An act from before tracking has missed no report, and keeps its own date.
+    That is the day on which the act was established, since earlier reports were sent without it. An
+    act from before tracking began has missed no report, and keeps its own date.
     """
-    dated = dated_from(kind, day)
-    return dated if dated < tracked_from else max(dated, established_on(kind, day, act))
+    effective_day = dated_from(kind, day)
+    return (
+        effective_day
+        if effective_day < tracked_from
+        else max(effective_day, established_on(kind, day, act))
+    )

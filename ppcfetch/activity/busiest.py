@@ -1,4 +1,4 @@
-"""Which of many domains run the most ads, for the inbox and the weekly e-mail."""
+"""Rank domains by their number of running ads, for the inbox and the weekly e-mail."""
 
 from collections.abc import Sequence
 from datetime import date, timedelta
@@ -9,20 +9,20 @@ from ppcfetch.activity.thresholds import SETTLED
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.reading import planned_once
 
-_BUSIEST = planned_once("""
+_SELECT_BUSIEST = planned_once("""
 SELECT domain FROM domain_activity WHERE domain = ANY(string_to_array(:domains, ' '))
 ORDER BY checked_on < :recent, running_ads DESC, domain LIMIT :most
 """)
 
 
 def first_recent_day(today: date) -> date:
-    """Return the oldest day whose counts rank as recent. Older counts rank behind all of those."""
+    """Return the earliest day on which a domain's count is recent. Older counts rank last."""
     return today - timedelta(SETTLED)
 
 
 def read_busiest(
     connection: Connection, domains: Sequence[str], today: date, most: int
 ) -> Sequence[DomainName]:
-    """Return the counted domains with the most running ads. Outdated counts come last."""
+    """Return up to `most` counted domains, by descending running ads, outdated counts last."""
     values = {"domains": " ".join(domains), "recent": first_recent_day(today), "most": most}
-    return list(map(DomainName, connection.scalars(_BUSIEST, values))) if domains else []
+    return list(map(DomainName, connection.scalars(_SELECT_BUSIEST, values))) if domains else []

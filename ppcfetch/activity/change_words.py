@@ -1,6 +1,11 @@
-"""The words for a period's two numbers, and the one remark that follows where they would mislead.
+"""Describe a domain's running ads in a period, for pages and e-mails.
 
-`comparison` has the rule for the numbers. Every figure in a remark can be recounted on the chart.
+A `Comparison` has two numbers: the period's ("22 running ads") and the previous period's ("up from
+about 12"). Where these alone would mislead, one remark follows, such as "10 replaced on 3 May".
+Readers can verify every figure of a remark on the chart of running ads.
+
+An ad counts as running until `RUNNING` days after its last showing. A *removed* ad is one that
+disappeared from Google's archive while it was running.
 """
 
 from collections.abc import Mapping
@@ -26,7 +31,7 @@ from ppcfetch.words import day as format_day
 LATE_ADS_NOTE = _("Google lists new ads late, so the counts of the last 14 days may still rise.")
 
 _DAY = timedelta(days=1)
-_FORMAT_WENT = {
+_FORMAT_CHANGE_TEMPLATES = {
     AdFormat.TEXT: _("text ads went from {} to {}"),
     AdFormat.IMAGE: _("image ads went from {} to {}"),
     AdFormat.VIDEO: _("video ads went from {} to {}"),
@@ -35,16 +40,17 @@ _FORMAT_WENT = {
 
 
 class _Remark(NamedTuple):
-    """What the two numbers do not say."""
+    """A note that keeps a comparison from misleading. Empty if none is needed."""
 
     words: str = ""
     is_provisional: bool = False
+    """Whether ads that the archive lists late may still undo the drop."""
     is_news: bool = False
-    """Whether the words tell of a change within the period, which a replaced set is not."""
+    """Whether the remark reports a change within the period. Replacing ads is not a change."""
     began: int = 0
-    """The new ads that the words have counted."""
+    """The number of new ads that the remark mentions."""
     none_since: date | None = None
-    """The day of the last showing, if the words say that no ad has run since."""
+    """The day of the last showing, if the remark says that no ad has run since."""
 
     def __str__(self) -> str:
         if not self.is_provisional:
@@ -53,122 +59,136 @@ class _Remark(NamedTuple):
 
 
 def date_count(activity: Activity, first: date, last: date, today: date) -> str:
-    """Return the words that date the count at a period's end, unless it is of the last two days."""
+    """Return the suffix " on <date>" for a period's final count.
+
+    The date is omitted for today and yesterday. An outdated count adds ", when we last looked".
+    """
     counted_on = min(last, activity.checked_on)
-    dated = "" if counted_on >= today - _DAY else _(" on {}").format(format_day(counted_on))
-    return dated + (_(", when we last looked") if is_count_outdated(activity, first, last) else "")
+    suffix = "" if counted_on >= today - _DAY else _(" on {}").format(format_day(counted_on))
+    return suffix + (_(", when we last looked") if is_count_outdated(activity, first, last) else "")
 
 
 def write_ads(ads: float | None) -> str:
-    """Return a count or an average as a whole number, or as "under 1"."""
+    """Format a count or an average of ads as an integer, or as "under 1"."""
     if ads is None:
         return number(None)
     return _("under 1") if ads and not rounded(ads) else number(rounded(ads))
 
 
 def describe_before(numbers: Comparison) -> str:
-    """Return the second number of a period: "June: 20", "up from about 23" or "about 23 before"."""
+    """Describe the previous period: "June: 20", "up from about 23" or "about 23 before"."""
     before, (start, end) = numbers.before, numbers.earlier
     if before is None:
         return ""
     if numbers.is_average:
-        days = _("previous {} days").format((end - start).days + 1)
+        days_label = _("previous {} days").format((end - start).days + 1)
         is_month = is_whole_month(numbers.first, numbers.last)
-        name = format_date(start, "MMMM", LOCALE) if is_month else days
-        return f"{name}: {write_ads(before)}"
-    about = _("about {}").format(write_ads(before)) if rounded(before) else write_ads(before)
-    words = (_("{} before"), _("up from {}"), _("down from {}"))[numbers.direction]
-    return words.format(about if before else _("none")) if before or numbers.ads else ""
+        label = format_date(start, "MMMM", LOCALE) if is_month else days_label
+        return f"{label}: {write_ads(before)}"
+    approximate = _("about {}").format(write_ads(before)) if rounded(before) else write_ads(before)
+    # `direction` is 0, 1 or -1, and -1 selects the last template.
+    template = (_("{} before"), _("up from {}"), _("down from {}"))[numbers.direction]
+    return template.format(approximate if before else _("none")) if before or numbers.ads else ""
 
 
 def describe_count(numbers: Comparison) -> str:
-    """Return the first number of a period: "22 running ads" or "At least 13 running ads"."""
+    """Describe the period itself: "22 running ads" or "At least 13 running ads"."""
     if not numbers.ads:
         return _("No running ads")
-    words = _("{} running ad") if rounded(numbers.ads) <= 1 else _("{} running ads")
-    count = words.format(write_ads(numbers.ads))
+    template = _("{} running ad") if rounded(numbers.ads) <= 1 else _("{} running ads")
+    count = template.format(write_ads(numbers.ads))
     return _("At least {}").format(count) if numbers.is_lower_bound else count
 
 
 def describe_formats(activity: Activity, numbers: Comparison) -> str:
-    """Return how the formats have shifted beneath two similar numbers, if they have."""
+    """Describe big shifts that similar totals hide, such as "video ads went from 2 to 12"."""
     shifts = [
-        _FORMAT_WENT[name].format(*map(number, ads))
-        for name, ads in shifted_formats(activity, numbers).items()
+        _FORMAT_CHANGE_TEMPLATES[ad_format].format(*map(number, counts))
+        for ad_format, counts in shifted_formats(activity, numbers).items()
     ]
     return str(format_list(shifts, locale=LOCALE))
 
 
 def remark_on(activity: Activity, numbers: Comparison, today: date) -> _Remark:
-    """Return the one remark that a period's numbers need, which may be empty."""
+    """Return the remark for a comparison: why no ads run, else a big removal, else a peak."""
     day, running = numbers.day, activity.running_on(numbers.day)
     if running is None or numbers.is_outdated:
         return _Remark()
     # Ads that ended just before a period's last day still count on that day.
-    later = min(day + RUNNING * _DAY, activity.checked_on)
-    if not running or (activity.running_on(later) == 0 and not activity.removals(day, later)):
-        return _why_none(activity, numbers, today)
+    lag_end = min(day + RUNNING * _DAY, activity.checked_on)
+    if not running or (activity.running_on(lag_end) == 0 and not activity.removals(day, lag_end)):
+        return _explain_no_ads(activity, numbers, today)
     since = numbers.earlier[0] if numbers.is_fall_by_removal else numbers.first
     removals = activity.removals(since, day)
     if numbers.is_fall_by_removal or is_big_difference(running + sum(removals.values()), running):
-        return _count(_("{} left the archive {}"), removals, today)
+        return _remark_with_total(_("{} left the archive {}"), removals, today)
     is_provisional = numbers.is_provisional and not numbers.is_lower_bound
     return _explain_peak(activity, numbers, today)._replace(is_provisional=is_provisional)
 
 
-def _why_none(activity: Activity, numbers: Comparison, today: date) -> _Remark:
-    """Return when the last ads ended, or left the archive, before the end of a period."""
-    day = numbers.day
+def _explain_no_ads(activity: Activity, comparison: Comparison, today: date) -> _Remark:
+    """Return a remark on when the last ads ended or were removed, up to the period's end."""
+    day = comparison.day
     endings = activity.ended_between(activity.first_day, day)
-    shown = [ended for ended in (*endings, activity.last_shown_on) if ended and ended <= day]
-    last_shown = max(shown, default=date.min)
+    last_showings = [
+        ended for ended in (*endings, activity.last_shown_on) if ended and ended <= day
+    ]
+    last_shown = max(last_showings, default=date.min)
     removals = activity.removals(last_shown, day)
-    if removals and (not shown or _is_emptied(activity, last_shown, sum(removals.values()))):
+    if removals and (
+        not last_showings or _is_emptied_by_removal(activity, last_shown, sum(removals.values()))
+    ):
         latest = max(removals)
-        return _count(_("{} left the archive {}"), {latest: removals[latest]}, today)
-    if not shown:
+        return _remark_with_total(_("{} left the archive {}"), {latest: removals[latest]}, today)
+    if not last_showings:
         return _Remark()
     words = _("none since {}").format(day_in_words(last_shown, today))
     is_provisional = (activity.checked_on - last_shown).days < SETTLED
-    return _Remark(words, is_provisional, last_shown >= numbers.first - _DAY, none_since=last_shown)
+    return _Remark(
+        words, is_provisional, last_shown >= comparison.first - _DAY, none_since=last_shown
+    )
 
 
-def _is_emptied(activity: Activity, last_shown: date, removed: int) -> bool:
+def _is_emptied_by_removal(activity: Activity, last_shown: date, removed: int) -> bool:
     """Return whether removed ads were many, or were shown after all the others had ended."""
     running = activity.running_on(last_shown) or 0
-    later = activity.totals[(last_shown - activity.first_day).days + RUNNING + 1 :]
-    return is_big_difference(running, running - removed) or any(later[:1])
+    later_counts = activity.totals[(last_shown - activity.first_day).days + RUNNING + 1 :]
+    return is_big_difference(running, running - removed) or any(later_counts[:1])
 
 
-def _explain_peak(activity: Activity, numbers: Comparison, today: date) -> _Remark:
-    """Return the ads that began or were replaced, if the chart ends far above its last weeks."""
-    day, running = numbers.day, activity.running_on(numbers.day) or 0
-    usual = numbers.ads if numbers.is_average else activity.average(day - MONTH * _DAY, day)
-    if usual is None or running < usual or not is_big_difference(rounded(usual), running):
+def _explain_peak(activity: Activity, comparison: Comparison, today: date) -> _Remark:
+    """Attribute a final count far above the recent average to replaced or newly started ads."""
+    day, running = comparison.day, activity.running_on(comparison.day) or 0
+    average = comparison.ads if comparison.is_average else activity.average(day - MONTH * _DAY, day)
+    if average is None or running < average or not is_big_difference(rounded(average), running):
         return _Remark()
-    began = _without_strays(activity.began_between(day - (WEEK - 1) * _DAY, day))
-    ended = _without_strays(activity.just_ended(day))
-    new = sum(began.values())
-    replaced = min(new, sum(ended.values()))
-    if 2 * replaced > new and is_big_difference(running, running - replaced):
-        return _Remark(_("{} replaced {}").format(number(replaced), _when(ended, today)))
-    is_untold = numbers.is_average or numbers.difference > numbers.direction == 0
-    if is_untold and is_big_difference(running, max(running - new, 0)):
-        return _count(_("{} began {}"), began, today)._replace(began=new)
+    began = _trim_outlying_days(activity.began_between(day - (WEEK - 1) * _DAY, day))
+    ended = _trim_outlying_days(activity.just_ended(day))
+    new_count = sum(began.values())
+    replaced = min(new_count, sum(ended.values()))
+    # Old ads and their replacements overlap in the count for a few days.
+    if 2 * replaced > new_count and is_big_difference(running, running - replaced):
+        return _Remark(
+            _("{} replaced {}").format(number(replaced), _format_date_range(ended, today))
+        )
+    # The comparison hides the rise if it shows an average, or a higher count without "up from".
+    is_rise_hidden = comparison.is_average or comparison.difference > comparison.direction == 0
+    if is_rise_hidden and is_big_difference(running, max(running - new_count, 0)):
+        return _remark_with_total(_("{} began {}"), began, today)._replace(began=new_count)
     return _Remark()
 
 
-def _without_strays(ads_by_day: Mapping[date, int]) -> Mapping[date, int]:
+def _trim_outlying_days(ads_by_day: Mapping[date, int]) -> Mapping[date, int]:
     """Return a batch of ads without the few that came days before or after the others."""
-    least = STRAY_SHARE * max(ads_by_day.values(), default=0)
-    busy = [day for day, ads in ads_by_day.items() if ads >= least]
-    return {day: ads for day, ads in ads_by_day.items() if min(busy) <= day <= max(busy)}
+    min_ads = STRAY_SHARE * max(ads_by_day.values(), default=0)
+    busy_days = [day for day, ads in ads_by_day.items() if ads >= min_ads]
+    return {day: ads for day, ads in ads_by_day.items() if min(busy_days) <= day <= max(busy_days)}
 
 
-def _count(words: str, ads_by_day: Mapping[date, int], today: date) -> _Remark:
-    ads = number(sum(ads_by_day.values()))
-    return _Remark(words.format(ads, _when(ads_by_day, today)), is_news=True)
+def _remark_with_total(template: str, ads_by_day: Mapping[date, int], today: date) -> _Remark:
+    total = number(sum(ads_by_day.values()))
+    return _Remark(template.format(total, _format_date_range(ads_by_day, today)), is_news=True)
 
 
-def _when(ads_by_day: Mapping[date, int], today: date) -> str:
+def _format_date_range(ads_by_day: Mapping[date, int], today: date) -> str:
     return days_in_words(min(ads_by_day), max(ads_by_day), today)

@@ -1,11 +1,13 @@
-"""The two numbers that describe a period's running ads, and whether an arrow joins them.
+"""Compare a domain's running ads in a period with the previous period, for pages and reports.
 
-Both can be read from the chart. The first is the average count of a period that is over, and
-otherwise the latest count. The second is always the average count of the period before.
+The *current* number is the average daily count if the period is over, and otherwise the latest
+count. The *baseline* is the previous period's average. Both can be read from the chart.
 
-An arrow needs a big difference between the two numbers as they are printed. One day's count can be
-doubled by a replaced set of ads, or be low because the archive is late. Its arrow therefore also
-needs the levels to agree, and a fall to have settled. Removed ads make no fall.
+A trend arrow needs a big difference between the two numbers as printed. But an ad counts until
+three days after its last showing, so replacing all ads briefly doubles the count; and a count can
+be low because Google's archive lists ads late. An arrow for a single day's count therefore also
+needs the *levels* (counts without those three days) to agree, and a fall to have lasted two weeks.
+Ads that were removed from the archive never cause a down arrow.
 """
 
 from collections.abc import Mapping, Sequence
@@ -19,40 +21,44 @@ from ppcfetch.archive.ad import AdFormat
 from ppcfetch.days import ACTIVE
 
 _DAY = timedelta(days=1)
-_SETTLED_WEEK = (SETTLED - WEEK // 2) * _DAY
-"""The median of a week that ended this long before a check shows only falls that have settled."""
+_CONFIRMED_WEEK_AGE = (SETTLED - WEEK // 2) * _DAY
+"""The median of a week that ended this long before a check reflects only confirmed falls."""
 
 
 @dataclass(frozen=True, slots=True)
 class Comparison:
-    """A period's running ads, beside those of the period before."""
+    """The running ads of the period from `first` to `last`, and of the previous period."""
 
     first: date
     last: date
     day: date
-    """The period's last day, or that of an earlier last check."""
+    """The period's last day, or the day of the domain's last check if that is earlier."""
     earlier: tuple[date, date]
     """The first and last day of the period before."""
     ads: float | None
-    """The first number. None if neither an average nor the count of `day` is known."""
+    """The current number. None if neither an average nor the count of `day` is known."""
     is_average: bool = False
     is_outdated: bool = False
     """Whether `ads` is the count of a check that is too old to describe the period."""
     before: float | None = None
-    """The second number. None if too few of its days are known, or beside an outdated count."""
+    """The baseline. None if too few of its days are known, or `ads` is unknown or outdated."""
     direction: int = 0
     """The arrow: 1 for up, -1 for down, and 0 for none."""
     is_provisional: bool = False
-    """Whether the numbers show a fall so young that ads which are listed late may undo it."""
+    """Whether the numbers show a fall so recent that late-listed ads may undo it."""
     is_fall_by_removal: bool = False
     """Whether the numbers show a fall only because ads have left the archive."""
     is_lower_bound: bool = False
-    """Whether `ads` is a low count of today, to which ads that are listed late often add many."""
+    """Whether `ads` is a low count from the latest check, which late-listed ads often raise."""
 
     @property
     def difference(self) -> int:
-        """1 or -1 if the first number is far above or below the second, with or without arrow."""
-        return 0 if self.ads is None or self.before is None else _direction(self.before, self.ads)
+        """1 if `ads` is far above the baseline, -1 if far below, else 0; arrow or no arrow."""
+        return (
+            0
+            if self.ads is None or self.before is None
+            else _big_change_sign(self.before, self.ads)
+        )
 
     @property
     def is_level(self) -> bool:
@@ -66,14 +72,15 @@ def rounded(ads: float) -> int:
 
 
 def is_whole_month(first: date, last: date) -> bool:
-    """Return whether some days are exactly one calendar month."""
+    """Return whether a date range is exactly one calendar month."""
     return first == last.replace(day=1) and (last + _DAY).day == 1
 
 
 def days_before(first: date, last: date, *, is_over: bool) -> tuple[date, date]:
-    """Return the period before: the previous month, or else as many days and at least 30.
+    """Return the first and last day of the baseline period.
 
-    The current month so far counts as a month, except on the day when it is also the last 30 days.
+    A calendar month is compared with the previous month, any other period with as many days, but at
+    least 30. The month to date counts as a month, except when it is also the last 30 days.
     """
     length, end = last - first + _DAY, first - _DAY
     is_this_month = first == last.replace(day=1) and length != ACTIVE
@@ -88,97 +95,105 @@ def is_count_outdated(activity: Activity, first: date, last: date) -> bool:
 
 
 def compare(activity: Activity, first: date, last: date, *, is_over: bool = False) -> Comparison:
-    """Return a period's two numbers. With too few days for an average, a count stands in."""
+    """Compare a period with the previous one.
+
+    If a period `is_over` but has too few known days for an average, its last count is used.
+    """
     day, earlier = min(last, activity.checked_on), days_before(first, last, is_over=is_over)
     average = activity.average(first, last) if is_over else None
     ads = activity.running_on(day) if average is None else average
     is_outdated = average is None and is_count_outdated(activity, first, last)
     before = None if ads is None or is_outdated else activity.average(*earlier)
-    numbers = Comparison(first, last, day, earlier, ads, average is not None, is_outdated, before)
-    if ads is None or before is None or not (direction := numbers.difference):
-        return numbers
+    result = Comparison(first, last, day, earlier, ads, average is not None, is_outdated, before)
+    if ads is None or before is None or not (direction := result.difference):
+        return result
     is_latest = average is None and day >= activity.checked_on - _DAY
-    numbers = replace(numbers, is_lower_bound=is_latest and direction < 0 < ads)
-    removed = _lost_by_removal(activity, numbers) if direction < 0 else 0
-    if _direction(max(before - removed, 0), ads) != direction:
-        return replace(numbers, is_fall_by_removal=True)
-    has_arrow = numbers.is_average or _do_levels_agree(activity, numbers)
-    is_provisional = direction < 0 and _is_young_fall(activity, before, day)
-    return replace(numbers, direction=direction * has_arrow, is_provisional=is_provisional)
+    result = replace(result, is_lower_bound=is_latest and direction < 0 < ads)
+    removed = _lost_by_removal(activity, result) if direction < 0 else 0
+    # Show no arrow if the fall disappears once removed ads are taken out of the baseline.
+    if _big_change_sign(max(before - removed, 0), ads) != direction:
+        return replace(result, is_fall_by_removal=True)
+    has_arrow = result.is_average or _do_levels_agree(activity, result)
+    is_provisional = direction < 0 and _is_unconfirmed_fall(activity, before, day)
+    return replace(result, direction=direction * has_arrow, is_provisional=is_provisional)
 
 
 def shifted_formats(activity: Activity, numbers: Comparison) -> Mapping[AdFormat, tuple[int, int]]:
-    """Return the earlier and later ads of the formats that differ much, although the totals do not.
+    """Return (before, after) for each format that changed greatly while the total did not.
 
-    A shift in the last days of a period hardly shows in its averages, so its last day counts too.
+    A shift late in a period hardly affects its averages, so the last day is tried first.
     """
 
-    def by_format(first: date, last: date) -> Mapping[AdFormat, int]:
+    def format_averages(first: date, last: date) -> Mapping[AdFormat, int]:
         start, end = (max((day - activity.first_day).days, 0) for day in (first, last + _DAY))
         return {name: rounded(fmean(ads[start:end])) for name, ads in activity.counts.items()}
 
     if not numbers.is_level:
         return {}
-    before = by_format(*numbers.earlier)
+    before = format_averages(*numbers.earlier)
     for first in (numbers.day, numbers.first) if numbers.is_average else (numbers.day,):
-        after = by_format(first, numbers.day)
+        after = format_averages(first, numbers.day)
         totals = sum(before.values()), sum(after.values())
-        least = max(FEW_ADS, BIG_SHARE * max(totals))
-        names = [name for name in before if abs(after[name] - before[name]) >= least]
-        if names and not is_big_difference(*totals):
-            return {name: (before[name], after[name]) for name in names}
+        min_change = max(FEW_ADS, BIG_SHARE * max(totals))
+        shifted = [name for name in before if abs(after[name] - before[name]) >= min_change]
+        if shifted and not is_big_difference(*totals):
+            return {name: (before[name], after[name]) for name in shifted}
     return {}
 
 
 def measure_difference(activity: Activity, numbers: Comparison) -> float:
-    """Return by how many ads the two numbers or a format differ; 0 if neither differs much."""
+    """Return the size, in ads, of a big change in the total or else in a format; 0 if none."""
     if numbers.difference:
         return abs((numbers.ads or 0) - (numbers.before or 0))
     shifts = shifted_formats(activity, numbers).values()
     return max((abs(after - before) for before, after in shifts), default=0)
 
 
-def _direction(before: float, after: float) -> int:
+def _big_change_sign(before: float, after: float) -> int:
+    """Return 1 for a big rise, -1 for a big fall, and 0 otherwise."""
     is_big = is_big_difference(rounded(before), rounded(after))
     return (1 if after > before else -1) * is_big
 
 
-def _lost_by_removal(activity: Activity, numbers: Comparison) -> float:
-    """Return how much more the removed ads can add to the second number than to the first."""
-    counted_from = numbers.first if numbers.is_average else numbers.day
-    removals = activity.removals(numbers.earlier[0], numbers.day)
+def _lost_by_removal(activity: Activity, comparison: Comparison) -> float:
+    """Return how much more the removed ads can add to the baseline than to the current number."""
+    counted_from = comparison.first if comparison.is_average else comparison.day
+    removals = activity.removals(comparison.earlier[0], comparison.day)
 
-    def average_part(first: date, last: date) -> float:
-        days = (first + after * _DAY for after in range((last - first).days + 1))
-        parts = [
-            min(count, sum(ads for left_on, ads in removals.items() if day < left_on))
+    def average_removed(first: date, last: date) -> float:
+        days = (first + offset * _DAY for offset in range((last - first).days + 1))
+        daily_removed = [
+            min(count, sum(ads for removed_on, ads in removals.items() if day < removed_on))
             for day in days
             if (count := activity.running_on(day)) is not None
         ]
-        return fmean(parts) if parts else 0
+        return fmean(daily_removed) if daily_removed else 0
 
     if not removals:
         return 0
-    in_first_number = min(average_part(counted_from, numbers.day), numbers.ads or 0)
-    return average_part(*numbers.earlier) - in_first_number
+    removed_in_current = min(average_removed(counted_from, comparison.day), comparison.ads or 0)
+    return average_removed(*comparison.earlier) - removed_in_current
 
 
-def _do_levels_agree(activity: Activity, numbers: Comparison) -> bool:
-    """Return whether the last week's levels have moved like the count, and a fall has settled."""
-    week_ends = [numbers.day - _DAY]
-    if numbers.difference < 0:
-        week_ends.append(min(numbers.day - _DAY, activity.checked_on - _SETTLED_WEEK))
-    before = fmean(activity.levels_between(*numbers.earlier))
+def _do_levels_agree(activity: Activity, comparison: Comparison) -> bool:
+    """Return whether the last week's median level confirms the direction of the count.
+
+    A fall must also show in a week that is too old for late-listed ads to change it.
+    """
+    week_ends = [comparison.day - _DAY]
+    if comparison.difference < 0:
+        week_ends.append(min(comparison.day - _DAY, activity.checked_on - _CONFIRMED_WEEK_AGE))
+    baseline = fmean(activity.levels_between(*comparison.earlier))
     weeks = (activity.levels_between(end - (WEEK - 1) * _DAY, end) for end in week_ends)
-    return all(_direction(before, _median(week)) == numbers.difference for week in weeks)
+    return all(_big_change_sign(baseline, _median(week)) == comparison.difference for week in weeks)
 
 
-def _is_young_fall(activity: Activity, before: float, day: date) -> bool:
+def _is_unconfirmed_fall(activity: Activity, baseline: float, day: date) -> bool:
     """Return whether the count of a day is low because of ads that ended in the last two weeks."""
-    fell_by = activity.checked_on - (SETTLED - RUNNING - 1) * _DAY
-    around = activity.counts_between(fell_by - WEEK // 2 * _DAY, fell_by + WEEK // 2 * _DAY)
-    is_low = day > fell_by and _direction(before, activity.running_on(day) or 0) < 0
-    return is_low and _direction(before, _median(around)) >= 0
+    cutoff = activity.checked_on - (SETTLED - RUNNING - 1) * _DAY
+    cutoff_week = activity.counts_between(cutoff - WEEK // 2 * _DAY, cutoff + WEEK // 2 * _DAY)
+    is_low = day > cutoff and _big_change_sign(baseline, activity.running_on(day) or 0) < 0
+    return is_low and _big_change_sign(baseline, _median(cutoff_week)) >= 0
 
 
 def _median(ads: Sequence[int]) -> int:

@@ -1,9 +1,13 @@
-"""Count a domain's stored ads by day, as of its last complete check.
+"""Build a year of daily ad counts for a domain from its stored ads, after a complete check.
 
-An ad has left the archive if a later check read back past its last showing and did not find it.
-An account has left with all its ads if that is true of its latest ad, so a short check is enough
-to notice. A full check may end early without saying so. The latest one therefore vouches only for
-the running ads, and for those that are no older than the oldest that it found.
+`tracking.events.activity` calls `count_by_day`; `counts.Series` describes the resulting series.
+
+The counts distinguish ads that Google's archive still *lists* from ads that it has removed. A check
+(one update of the domain's ads) reads from the most recently shown ad backwards; its *reach* is the
+time that it got back to. An ad is removed if a later check reached past its last showing without
+finding it. If that is true of an advertiser's latest ad, all its ads count as removed (it has
+*vanished*), so even a short check notices. A full check may end early without any sign, so the
+latest is trusted only for the running ads, and back to the oldest ad that it found.
 """
 
 from collections import defaultdict
@@ -22,18 +26,19 @@ from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.ad_codes import FORMATS
 from ppcfetch.days import archive_day_sql, start_of
 
-_PART = 200_000
-"""About as many ads as one statement counts, unless more were last shown on a single day."""
+_BATCH_SIZE = 200_000
+"""Roughly how many ads one statement counts. Ads last shown on the same day are never split."""
 
-_FIRST_DAYS_OF_PARTS = text("""
+_SELECT_BATCH_FIRST_DAYS = text("""
 SELECT min(day) FROM (
     SELECT day, div(sum(sum(ended)) OVER (ORDER BY day), :part) AS part FROM ad_days
     WHERE domain = :domain AND advertiser_id = '' AND day > :first_day GROUP BY day
 ) days WHERE part > 0 GROUP BY part ORDER BY part
 """)
 
-# For each check that still matters: how far back it, or any later one, has read.
-_REACHES = text("""
+# One row per relevant check: its ID, and how far back it or any later check has read. The four
+# branches are short checks, the latest full check, the full check before it, and the last takedown.
+_SELECT_CHECK_REACHES = text("""
 WITH checks AS (
     SELECT id, kind, until, lost, lag(start_mark) OVER (ORDER BY id) AS previous_mark
     FROM fetches WHERE domain = :domain AND state = 'done' AND NOT shrunk AND NOT is_doubted
@@ -61,11 +66,17 @@ WITH checks AS (
 SELECT id, min(reach) OVER (ORDER BY id DESC) AS reach FROM reaches WHERE id IS NOT NULL ORDER BY id
 """)
 
-# Days are numbered from the horizon. The ads of the three days before the horizon still count on
-# it, and any earlier day has the number before those. The result has what each day adds to each
-# series. A pause is a span that counts negatively.
-# Retention keeps only the time of an old check. Its ads are then missed on the following day.
-_CHANGES = text(f"""
+# One row per format and day, with that day's change to each field of `Series`, in field order.
+# Day 0 is the horizon, a year before the check. Ads last shown up to `:grace` days earlier still
+# count on day 0; all days before those share one number.
+# - `alike` groups ads with equal days and flags. `width_bucket` looks up a day's number, or the
+#   first check after the one that last found the ad.
+# - `losses` has the days on which removed ads were last `seen` and first `missed`. If retention has
+#   kept only the time of the check that saw them, they are missed on the following day.
+# - `judged` decides whether each group counts as running, and until when.
+# - `turns` expands each group into signed changes: plus at its start, minus at its end, and the
+#   reverse for a pause.
+_SELECT_DAILY_DELTAS = text(f"""
 WITH vanished AS MATERIALIZED (
     SELECT advertiser_id FROM domain_advertisers
     WHERE domain = :domain AND last_shown >= (CAST(:reaches AS timestamptz[]))[
@@ -152,17 +163,17 @@ SELECT format, greatest(day, 0) AS day,
 FROM turns, LATERAL (SELECT turn IN ('start', 'end', 'pause', 'resumption') AS of_level) kind
 WHERE day <= :today GROUP BY 1, 2
 """)  # noqa: S608 -- our own text
-_OF_SINGLE_DAYS = frozenset({"starts", "began", "ended", "resumed", "removed"})
+_NON_CUMULATIVE_SERIES = frozenset({"starts", "began", "ended", "resumed", "removed"})
 """The series that do not carry a day's number over to the next."""
 
-_VANISHED = text("""
+_SELECT_VANISHED_ADVERTISERS = text("""
 SELECT advertiser_id FROM domain_advertisers
 WHERE domain = :domain AND last_shown >= :since AND last_shown >= (CAST(:reaches AS timestamptz[]))[
     width_bucket(seen_in, CAST(:checks AS bigint[])) + 1
 ]
 """)
 
-_RUNNING = text(f"""
+_COUNT_RUNNING_ADS = text(f"""
 SELECT advertiser_id, format, count(*) FROM ads
 WHERE format = ANY(CAST(:formats AS smallint[])) AND domain = :domain AND last_shown >= :since
     AND {IS_LISTED}
@@ -171,15 +182,18 @@ GROUP BY advertiser_id, format
 
 
 def count_by_day(
-    connection: Connection, domain: str, checked_on: date, gap: int, *, part: int = _PART
+    connection: Connection, domain: str, checked_on: date, gap: int, *, part: int = _BATCH_SIZE
 ) -> Counts:
-    """Return a domain's ads by day. The count before this one was `gap` days earlier."""
+    """Return a domain's daily series for the year up to `checked_on`.
+
+    `gap` is the number of days since the previous count, and `part` the batch size in ads.
+    """
     first_day = checked_on - timedelta(days=TODAY)
-    values = {"domain": domain, "formats": sorted(FORMATS), "horizon": start_of(first_day)}
-    checks = connection.execute(_REACHES, values).all()
-    values |= {
-        "checks": [one.id for one in checks],
-        "reaches": [one.reach for one in checks],
+    parameters = {"domain": domain, "formats": sorted(FORMATS), "horizon": start_of(first_day)}
+    checks = connection.execute(_SELECT_CHECK_REACHES, parameters).all()
+    parameters |= {
+        "checks": [check.id for check in checks],
+        "reaches": [check.reach for check in checks],
         "first_day": first_day,
         "days": _starts_of_days(first_day),
         "today": TODAY,
@@ -191,18 +205,20 @@ def count_by_day(
         "daily_share": thresholds.DAILY_SHARE,
     }
     earliest = first_day - timedelta(days=thresholds.RUNNING)
-    first_days = [earliest, *connection.scalars(_FIRST_DAYS_OF_PARTS, values)]
-    by_format = _accumulate(
+    first_days = [earliest, *connection.scalars(_SELECT_BATCH_FIRST_DAYS, parameters)]
+    by_format = _build_series(
         row
         for since, until in pairwise([*map(start_of, first_days), "infinity"])
-        for row in connection.execute(_CHANGES, {**values, "since": since, "until": until})
+        for row in connection.execute(
+            _SELECT_DAILY_DELTAS, {**parameters, "since": since, "until": until}
+        )
     )
-    running = _count_running(connection, values, checked_on)
+    running = _count_running(connection, parameters, checked_on)
     return Counts(by_format, running.by_format, running)
 
 
 def running_from(rows: Iterable[Sequence[Any]]) -> Mapping[str, Mapping[AdFormat, int]]:
-    """Return rows of an advertiser's ID, a format's code and a number as `RunningAds.ads`."""
+    """Convert (advertiser ID, format code, count) rows to the mapping in `RunningAds.ads`."""
     ads = defaultdict[str, dict[AdFormat, int]](dict)
     for advertiser_id, code, count in rows:
         ads[advertiser_id][FORMATS[code]] = count
@@ -210,20 +226,22 @@ def running_from(rows: Iterable[Sequence[Any]]) -> Mapping[str, Mapping[AdFormat
 
 
 def _count_running(
-    connection: Connection, values: Mapping[str, Any], checked_on: date
+    connection: Connection, parameters: Mapping[str, Any], checked_on: date
 ) -> RunningAds:
-    """Count the check's own day with the condition by which pages list the running ads."""
+    """Count the ads running on the day of the check, with the same filter that pages use."""
     since = start_of(checked_on - timedelta(days=thresholds.RUNNING))
-    values = {**values, "since": since}
-    # Of the checks that have read back to the same day, or past all running ads, the last decides.
+    parameters = {**parameters, "since": since}
+    # Keep only the last check for each reach. All reaches before `since` are equivalent here.
     last_checks = {
         max(reach, since): check
-        for check, reach in zip(values["checks"], values["reaches"], strict=True)
+        for check, reach in zip(parameters["checks"], parameters["reaches"], strict=True)
         if reach
     }
-    vanished = tuple(connection.scalars(_VANISHED, values))
-    listing = Listing(tuple(last_checks.values()), tuple(last_checks), vanished, values["tomorrow"])
-    rows = connection.execute(_RUNNING, values | listing.values)
+    vanished = tuple(connection.scalars(_SELECT_VANISHED_ADVERTISERS, parameters))
+    listing = Listing(
+        tuple(last_checks.values()), tuple(last_checks), vanished, parameters["tomorrow"]
+    )
+    rows = connection.execute(_COUNT_RUNNING_ADS, parameters | listing.values)
     return RunningAds(since, running_from(rows), listing)
 
 
@@ -235,18 +253,19 @@ def _starts_of_days(first_day: date) -> str:
     return "{" + ",".join(map(datetime.isoformat, instants)) + "}"
 
 
-def _accumulate(rows: Iterable[Sequence[Any]]) -> Mapping[AdFormat, Series]:
-    changes = defaultdict[AdFormat, list[list[int]]](
+def _build_series(rows: Iterable[Sequence[Any]]) -> Mapping[AdFormat, Series]:
+    """Turn the rows of `_SELECT_DAILY_DELTAS` into a `Series` for each format."""
+    deltas_by_format = defaultdict[AdFormat, list[list[int]]](
         lambda: [[0] * (TODAY + 1) for _ in Series._fields]
     )
-    for code, day, *added in rows:
-        for series, change in zip(changes[FORMATS[code]], added, strict=True):
-            series[day] += int(change or 0)
+    for code, day, *day_deltas in rows:
+        for series, delta in zip(deltas_by_format[FORMATS[code]], day_deltas, strict=True):
+            series[day] += int(delta or 0)
     return {
         ad_format: Series._make(
-            one if name in _OF_SINGLE_DAYS else list(accumulate(one))
-            for name, one in zip(Series._fields, own, strict=True)
+            deltas if name in _NON_CUMULATIVE_SERIES else list(accumulate(deltas))
+            for name, deltas in zip(Series._fields, format_deltas, strict=True)
         )
         for ad_format in AdFormat
-        if (own := changes.get(ad_format))
+        if (format_deltas := deltas_by_format.get(ad_format))
     }

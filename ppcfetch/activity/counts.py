@@ -1,7 +1,8 @@
-"""A year of a domain's ads by day: the count that people see, and the levels that rules compare.
+"""A year of daily figures about a domain's ads, as built by `counting` and read by `rules`.
 
-A day's *level* is the number of ads whose first and last showing enclose that day, without those
-that a check has seen pausing. A day's *count* also has the ads of the three days before.
+A day's *level* is the number of ads whose first and last showing enclose that day, except ads seen
+to be paused. A day's *count*, which users see, adds the ads of the three days before. A *listed* ad
+is still in Google's archive. A *rare* ad was shown on under a third of the days of its lifetime.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -14,12 +15,12 @@ from ppcfetch.activity.thresholds import HORIZON
 from ppcfetch.archive.ad import AdFormat
 
 TODAY = HORIZON
-"""The index of the check's own day in every series. The horizon has index 0."""
-_NONE = (0,) * (TODAY + 1)
+"""The index of the day of the check in every series. Index 0 is a year earlier."""
+_ZEROS = (0,) * (TODAY + 1)
 
 
 class Series(NamedTuple):
-    """The ads of one format, or of all, with a number for each day."""
+    """The daily figures for one ad format, or for all formats together."""
 
     starts: Sequence[int]
     """Listed ads that were first shown on the day."""
@@ -31,19 +32,19 @@ class Series(NamedTuple):
     """The level of all stored ads. Those that have only just left the archive still count."""
     drawn: Sequence[int]
     """`regular`, with the running ads that skip days counted up to the check."""
-    running: Sequence[int] = _NONE
-    """The count. A removed ad is in it before the day of the check that missed the ad."""
-    unlisted: Sequence[int] = _NONE
+    running: Sequence[int] = _ZEROS
+    """The count. It includes a removed ad only before the day of the check that missed the ad."""
+    unlisted: Sequence[int] = _ZEROS
     """The level of the ads that have left the archive, without rare ones."""
-    unseen: Sequence[int] = _NONE
+    unseen: Sequence[int] = _ZEROS
     """Removed ads that no longer count, but may have run on until a check missed them."""
-    began: Sequence[int] = _NONE
+    began: Sequence[int] = _ZEROS
     """`starts`, with the ads that have since left the archive."""
-    ended: Sequence[int] = _NONE
-    """Counted ads that were last shown on the day, for good or before a seen pause."""
-    resumed: Sequence[int] = _NONE
-    """Counted ads whose seen pause ended with the day before."""
-    removed: Sequence[int] = _NONE
+    ended: Sequence[int] = _ZEROS
+    """Counted ads that were last shown on the day, permanently or before an observed pause."""
+    resumed: Sequence[int] = _ZEROS
+    """Counted ads that were shown again on the day, after an observed pause."""
+    removed: Sequence[int] = _ZEROS
     """Running ads that the day's check no longer found."""
 
     @property
@@ -54,7 +55,7 @@ class Series(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Counts:
-    """What one count of a domain's ads has found."""
+    """A domain's daily series, and its `running` ads on the day of the check."""
 
     by_format: Mapping[AdFormat, Series]
     running: Mapping[AdFormat, int]
@@ -63,7 +64,7 @@ class Counts:
 
 
 def add_up(formats: Iterable[Series]) -> Series:
-    """Return the series of several formats together."""
-    empty = Series(*[_NONE] * len(Series._fields))
-    alike = zip(empty, *formats, strict=True)
-    return Series(*(list(map(sum, zip(*each, strict=True))) for each in alike))
+    """Return the day-by-day sum of the series of several formats."""
+    empty = Series(*[_ZEROS] * len(Series._fields))
+    by_field = zip(empty, *formats, strict=True)
+    return Series(*(list(map(sum, zip(*field_series, strict=True))) for field_series in by_field))

@@ -1,7 +1,8 @@
-"""Give an act the figures that a reader can check in the chart and in the act's list of ads.
+"""Give an act (a launch, stop or similar change) figures that match the chart and the ad list.
 
-The rules find acts by levels, which no page shows. Every count of a domain repeats this for its
-stored acts too, because ads that are listed late change the past.
+`rules` detects acts from levels, an internal measure, whereas pages show counts of running ads; see
+`ppcfetch.activity`. `revision` also recounts the stored acts after each check, because ads that the
+archive lists late change the past. Days are indexes into `counts.Series`.
 """
 
 from collections.abc import Mapping
@@ -17,11 +18,11 @@ from ppcfetch.news_kinds import Kind
 
 
 def recount(by_format: Mapping[AdFormat, Series], total: Series, found: DatedAct) -> DatedAct:
-    """Return an act with its counts, and a cutback with its days. `total` adds up the formats."""
+    """Return the act with current counts, and redate a cutback. `total` sums `by_format`."""
     if not 0 < found.day <= TODAY:
         return found
     if found.kind is Kind.ADS_CUT_BACK:
-        found = _dated_by_largest_step(total, found)
+        found = _dated_by_largest_drop(total, found)
     kind, day, act = found
     last = min(day + act.days - 1, TODAY)
     before, after = total.running[day], total.running[min(last + RUNNING + 1, TODAY)]
@@ -30,38 +31,44 @@ def recount(by_format: Mapping[AdFormat, Series], total: Series, found: DatedAct
     if kind is Kind.ADS_CUT_BACK:
         return found._replace(act=replace(act, before=before, after=after))
     started = {
-        name: ads for name, one in by_format.items() if (ads := sum(one.began[day : last + 1]))
+        name: ads
+        for name, series in by_format.items()
+        if (ads := sum(series.began[day : last + 1]))
     }
     if kind is Kind.ADS_RESUMED:
-        # A rare ad that has ended a stop counts only while it runs, so its act keeps its figure.
+        # A rarely shown ad counts only while it runs. If the sum is 0, keep the earlier figure.
         after = sum(started.values()) + sum(total.resumed[day : last + 1]) or act.after
         return found._replace(act=replace(act, before=0, after=after, started=started))
     if kind is Kind.FORMAT_NEW:
-        new = sorted(act.new_formats or act.started)
-        # A list of ads has one format or all, so several new formats are told with the others.
-        started = {name: ads for name, ads in started.items() if len(new) > 1 or name in new}
-        act = replace(act, new_formats=() if sorted(started) == new else tuple(new))
+        new_formats = sorted(act.new_formats or act.started)
+        # The linked ad list shows one format or all, so with several new formats, count all.
+        started = {
+            name: ads
+            for name, ads in started.items()
+            if len(new_formats) > 1 or name in new_formats
+        }
+        act = replace(act, new_formats=() if sorted(started) == new_formats else tuple(new_formats))
     before = total.running[day - 1]
     return found._replace(
         act=replace(act, before=before, after=after, started=started or act.started)
     )
 
 
-def _dated_by_largest_step(total: Series, cutback: DatedAct) -> DatedAct:
-    """Return a cutback that lasts from its largest step to its last one that matters."""
+def _dated_by_largest_drop(total: Series, cutback: DatedAct) -> DatedAct:
+    """Redate a cutback to last from its largest daily drop to its last significant drop."""
     levels, last = total.whole, min(cutback.day + cutback.act.days - 1, TODAY)
     usual = usual_level(levels, last)
     halved = max((day for day in range(last + 1) if levels[day] > CUTBACK_SHARE * usual), default=0)
     if not usual or not MONTH <= halved <= TODAY - WEEK:
         return cutback
-    # Only what stays lost is a step, and nothing above the usual level, such as an overlap.
+    # Count only lasting drops, and ignore peaks above the usual level, such as overlapping ads.
     days = range(halved - MONTH, halved + WEEK + 1)
     highest = list(accumulate((min(levels[day], usual) for day in reversed(days)), max))[::-1]
-    steps = {day: high - low for day, (high, low) in zip(days, pairwise(highest), strict=False)}
-    first = max(steps, key=steps.__getitem__)
-    if not steps[first]:
+    drops = {day: high - low for day, (high, low) in zip(days, pairwise(highest), strict=False)}
+    first = max(drops, key=drops.__getitem__)
+    if not drops[first]:
         return cutback
-    end = max(halved, *(day for day, ads in steps.items() if ads >= STRAY_SHARE * steps[first]))
+    end = max(halved, *(day for day, ads in drops.items() if ads >= STRAY_SHARE * drops[first]))
     wait = cutback.act.established_after + cutback.day - first
     act = replace(cutback.act, days=end - first + 1, established_after=wait)
     return cutback._replace(day=first, act=act)

@@ -1,11 +1,14 @@
-"""Bring a domain's known acts up to date with a new count, in which ads may be listed late.
+"""Revise a domain's stored acts after its ads were counted again, for `events.act_store`.
 
-Late ads in the days after a fall lead to one of three results:
+An act is a launch, new format, cutback, stop or return; a *fall* is a cutback or stop. Google's
+archive lists some ads late, so ads can turn up in the days after a stored fall. Then either:
 
-- The ads ended within a week of the day that established the fall, so the fall moves to their end.
-- It is too early to tell. The fall then waits for a later check, ten days at most.
-- The ads ran on, so the fall is withdrawn. A return corrects a withdrawn stop, and the rules are
-  free to find what happened instead, such as a cutback.
+- The ads ended within a week of the day that confirmed the fall. The fall moves to their end.
+- It is too early to decide. The revision waits for a later check, ten days at most.
+- The ads kept running. The fall is withdrawn, a withdrawn stop is corrected by a return, and the
+  rules may detect what happened instead, such as a cutback.
+
+Days are indexes into `counts.Series`, in which `TODAY` is the day of the check.
 """
 
 from collections.abc import Collection, Mapping, Sequence
@@ -30,7 +33,7 @@ from ppcfetch.news_kinds import Kind
 
 class _Revision(NamedTuple):
     kept: Mapping[int, DatedAct]
-    """The known acts that still hold, with their present days and figures."""
+    """The stored acts that remain valid, with updated days and figures, by event ID."""
     withdrawn: Collection[int]
     new: Sequence[DatedAct]
 
@@ -38,71 +41,72 @@ class _Revision(NamedTuple):
 def revise_acts(
     by_format: Mapping[AdFormat, Series], known: Mapping[int, DatedAct], since: int
 ) -> _Revision:
-    """Return what a count makes of the known acts, given by ID, and the new acts from a day on."""
+    """Revise the `known` acts, given by event ID, and detect new acts from day `since` on."""
     total, acts = add_up(by_format.values()), dict(known)
-    recent = {key: found for key, found in known.items() if found.day + found.act.days > since}
-    acts |= {key: with_late_ads(by_format, found) for key, found in recent.items()}
-    undone = {key: fall for key, fall in recent.items() if is_undone(total, fall)}
-    if any(_is_undecided(total, fall) for fall in undone.values()):
+    recent = {key: act for key, act in known.items() if act.day + act.act.days > since}
+    acts |= {key: with_late_ads(by_format, act) for key, act in recent.items()}
+    disproved = {key: fall for key, fall in recent.items() if is_undone(total, fall)}
+    if any(_is_undecided(total, fall) for fall in disproved.values()):
         return _Revision(known, (), ())
     withdrawn, corrections = set[int](), list[DatedAct]()
-    for key, fall in undone.items():
+    for key, fall in disproved.items():
         returns = _return_after(fall, known)
-        if moved := _move(total, fall):
+        if moved := _redate_fall(total, fall):
             acts[key] = moved
-            acts |= {key: _counted_from(moved, back) for key, back in returns.items()}
-            withdrawn |= {key for key, back in returns.items() if back.day <= moved.day}
+            acts |= {key: _with_absence_since(moved, comeback) for key, comeback in returns.items()}
+            withdrawn |= {key for key, comeback in returns.items() if comeback.day <= moved.day}
         else:
             withdrawn |= {key, *returns}
             corrections += filter(None, [find_return(by_format, fall)])
     kept = {key: recount(by_format, total, acts[key]) for key in acts if key not in withdrawn}
     added = [*corrections, *find_acts(by_format, [*kept.values(), *corrections], since)]
-    new = (recount(by_format, total, found) for found in added)
-    return _Revision(kept, withdrawn, [found for found in new if not is_undone(total, found)])
+    new = (recount(by_format, total, act) for act in added)
+    return _Revision(kept, withdrawn, [act for act in new if not is_undone(total, act)])
 
 
-def _days_above(total: Series, fall: DatedAct) -> list[int]:
+def _contradicting_days(total: Series, fall: DatedAct) -> list[int]:
     """Return the days after a fall with more ads than the fall allows, up to a lasting gap."""
     is_stop, last = fall.kind is Kind.ADS_STOPPED, fall.day + fall.act.days - 1
     levels = total.listed if is_stop else total.whole
-    allowed = 0 if is_stop else CUTBACK_SHARE * usual_level(levels, fall.day)
+    max_level = 0 if is_stop else CUTBACK_SHARE * usual_level(levels, fall.day)
     days = list[int]()
     for day in range(last + 1, TODAY + 1):
-        if levels[day] > allowed and (not days or day - days[-1] <= SHORTEST_STOP):
+        if levels[day] > max_level and (not days or day - days[-1] <= SHORTEST_STOP):
             days.append(day)
     return days
 
 
-def _settled_on(fall: DatedAct) -> int:
-    """Return the day by which a fall had lasted two weeks, or was established before it moved."""
+def _confirmed_on(fall: DatedAct) -> int:
+    """Return the day on which a fall had lasted two weeks, or was first confirmed if earlier."""
     return fall.day + min(fall.act.established_after, fall.act.days - 1 + SETTLED)
 
 
 def _is_undecided(total: Series, fall: DatedAct) -> bool:
-    """Return whether a fall's late ads may have just ended, or are too young to show a cutback."""
-    days = _days_above(total, fall)
-    is_young_rest = TODAY - days[0] < WEEK + RUNNING and stays_low(total.regular, fall.day)
-    return days[-1] >= TODAY - RUNNING and (days[-1] <= _settled_on(fall) or is_young_rest)
+    """Return whether a fall's late ads may have just ended, or are too recent to show a cutback."""
+    days = _contradicting_days(total, fall)
+    may_be_cutback = TODAY - days[0] < WEEK + RUNNING and stays_low(total.regular, fall.day)
+    return days[-1] >= TODAY - RUNNING and (days[-1] <= _confirmed_on(fall) or may_be_cutback)
 
 
-def _move(total: Series, fall: DatedAct) -> DatedAct | None:
-    """Return a fall on the last day of its late ads; None if those ads ran on."""
-    day = _days_above(total, fall)[-1]
-    if day >= TODAY - RUNNING or day > _settled_on(fall) + WEEK:
+def _redate_fall(total: Series, fall: DatedAct) -> DatedAct | None:
+    """Return the fall moved to the last day of its late ads; None if those ads kept running."""
+    day = _contradicting_days(total, fall)[-1]
+    if day >= TODAY - RUNNING or day > _confirmed_on(fall) + WEEK:
         return None
-    wait = fall.act.established_after + fall.day - day  # So it leads no second report.
+    # Keep the day of confirmation, so that the fall does not open a second report.
+    wait = fall.act.established_after + fall.day - day
     return fall._replace(day=day, act=replace(fall.act, days=1, established_after=wait))
 
 
-def _return_after(fall: DatedAct, known: Mapping[int, DatedAct]) -> Mapping[int, DatedAct]:
-    """Return the known return that has ended a stop, by its ID; nothing for a cutback."""
+def _return_after(fall: DatedAct, stored_acts: Mapping[int, DatedAct]) -> Mapping[int, DatedAct]:
+    """Return the stored act that ended a stop, by event ID. The result is empty for a cutback."""
     return {
-        key: back
-        for key, back in known.items()
-        if (fall.kind, back.kind) == (Kind.ADS_STOPPED, Kind.ADS_RESUMED)
-        and back.day - back.act.absent_days - 1 == fall.day
+        event_id: comeback
+        for event_id, comeback in stored_acts.items()
+        if (fall.kind, comeback.kind) == (Kind.ADS_STOPPED, Kind.ADS_RESUMED)
+        and comeback.day - comeback.act.absent_days - 1 == fall.day
     }
 
 
-def _counted_from(stop: DatedAct, back: DatedAct) -> DatedAct:
-    return back._replace(act=replace(back.act, absent_days=back.day - stop.day - 1))
+def _with_absence_since(stop: DatedAct, comeback: DatedAct) -> DatedAct:
+    return comeback._replace(act=replace(comeback.act, absent_days=comeback.day - stop.day - 1))

@@ -1,6 +1,7 @@
-"""The ads behind a domain's count: how many each advertiser runs, and which ones they are.
+"""A domain's running ads: how many each advertiser has, and a filter that selects those ads.
 
-A count stores both. So a page counts nothing, and each of its numbers opens exactly its ads.
+Both are stored when the ads are counted after a check (an update from Google's archive). So pages
+need not count, and each number that they show links to exactly the ads that it includes.
 """
 
 from collections import Counter
@@ -18,19 +19,22 @@ IS_LISTED = """(
         ]
     ) IS NOT true AND (first_shown >= CAST(:began_before AS timestamptz)) IS NOT true
 )"""
-"""`Listing.has` for a row of `ads`, with `Listing.values`."""
+"""The SQL version of `Listing.has` for a row of `ads`. Bind `Listing.values`."""
 
 
 @dataclass(frozen=True, slots=True)
 class Listing:
-    """Tells the ads that the archive listed at a count from removed and from later ones."""
+    """Selects the ads that the archive listed when they were counted: no removed or later ads.
+
+    An ad was removed if a later check read back past its last showing without finding it.
+    """
 
     checks: Sequence[int] = ()
     """IDs of checks, in rising order."""
     reaches: Sequence[datetime] = ()
     """How far back each of those checks, or any later one, has read."""
     vanished: Sequence[str] = ()
-    """IDs of the advertisers that have left with all their ads."""
+    """IDs of the advertisers whose ads have all left the archive."""
     began_before: datetime | None = None
     """The end of the counted day."""
 
@@ -45,7 +49,7 @@ class Listing:
 
     @property
     def values(self) -> dict[str, object]:
-        """What `IS_LISTED` compares with."""
+        """The query parameters for `IS_LISTED`."""
         arrays = {name: list(getattr(self, name)) for name in ("checks", "reaches", "vanished")}
         return {**arrays, "began_before": self.began_before}
 
@@ -56,7 +60,7 @@ class RunningAds:
 
     since: datetime
     ads: Mapping[str, Mapping[AdFormat, int]] = field(default_factory=dict)
-    """Their number, by the advertiser's ID and the format."""
+    """The number of ads, by advertiser ID and format."""
     listing: Listing = Listing()
     fetch_id: int | None = None
     """The check that was counted. None if these are only the recent ads found so far."""
@@ -65,15 +69,17 @@ class RunningAds:
     def by_format(self) -> Mapping[AdFormat, int]:
         """The ads of all advertisers together, without unused formats."""
         total = Counter[AdFormat]()
-        for own in self.ads.values():
-            total.update(own)
-        return {name: total[name] for name in AdFormat if total[name]}
+        for counts in self.ads.values():
+            total.update(counts)
+        return {ad_format: total[ad_format] for ad_format in AdFormat if total[ad_format]}
 
     @cached_property
     def by_advertiser(self) -> Mapping[str, int]:
         """The ads of all formats together, by the advertiser's ID, the most first."""
-        totals = ((key, sum(own.values())) for key, own in self.ads.items())
-        return dict(sorted(totals, key=lambda one: (-one[1], one[0])))
+        totals = (
+            (advertiser_id, sum(counts.values())) for advertiser_id, counts in self.ads.items()
+        )
+        return dict(sorted(totals, key=lambda item: (-item[1], item[0])))
 
     @property
     def total(self) -> int:
@@ -82,5 +88,5 @@ class RunningAds:
 
     def of(self, advertiser_id: str, ad_format: AdFormat | None = None) -> int:
         """Return how many ads an advertiser runs, in one format or in all."""
-        own = self.ads.get(advertiser_id, {})
-        return own.get(ad_format, 0) if ad_format else sum(own.values())
+        counts = self.ads.get(advertiser_id, {})
+        return counts.get(ad_format, 0) if ad_format else sum(counts.values())

@@ -1,4 +1,8 @@
-"""The table `domain_activity`: one row for each domain, rewritten after each complete check."""
+"""Read and write `domain_activity`, the table with a year of daily ad counts for each domain.
+
+`tracking.events.activity` rewrites a domain's row after each complete check (an update of its ads
+from Google's archive). Pages, reports and notifications read the row instead of counting ads.
+"""
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
@@ -15,19 +19,19 @@ from ppcfetch.archive.ad import AdFormat
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.reading import planned_once
 
-_BATCH = 500
+_BATCH_SIZE = 500
 
-_READ = planned_once("""
+_SELECT_ACTIVITY = planned_once("""
 SELECT domain, checked_on, tracked_from, last_shown_on, CAST(series AS text) FROM domain_activity
 WHERE domain = ANY(CAST(:domains AS text[]))
 """)
 
-_READ_RUNNING = planned_once("""
+_SELECT_RUNNING_ADS = planned_once("""
 SELECT fetch_id, CAST(running AS text) FROM domain_activity
 WHERE domain = :domain AND running IS NOT NULL
 """)
 
-_STORE = text("""
+_UPSERT_ACTIVITY = text("""
 INSERT INTO domain_activity
     (domain, fetch_id, running_ads, checked_on, tracked_from, last_shown_on, series, running)
 VALUES (
@@ -46,6 +50,8 @@ ON CONFLICT (domain) DO UPDATE SET
 
 
 class _StoredSeries(msgspec.Struct):
+    """The JSON column `series`. Its fields match the last fields of `Activity`, in order."""
+
     running: Mapping[AdFormat, int]
     levels: Mapping[AdFormat, Sequence[int]]
     starts: Mapping[AdFormat, Sequence[int]]
@@ -57,17 +63,17 @@ class _StoredSeries(msgspec.Struct):
     unseen: Mapping[int, int] = {}
 
 
-_SERIES = msgspec.json.Decoder(_StoredSeries)
-_RUNNING = msgspec.json.Decoder(RunningAds)
+_SERIES_DECODER = msgspec.json.Decoder(_StoredSeries)
+_RUNNING_ADS_DECODER = msgspec.json.Decoder(RunningAds)
 
 
 def read_activity(
     connection: Connection, domains: Iterable[DomainName | str]
 ) -> Mapping[str, Activity]:
-    """Return the activity of those domains that have had a complete check counted, by name."""
-    rows = connection.execute(_READ, {"domains": list(map(str, domains))})
+    """Return each domain's activity by name, omitting domains that have not been counted yet."""
+    rows = connection.execute(_SELECT_ACTIVITY, {"domains": list(map(str, domains))})
     return {
-        domain: Activity(*days, *msgspec.structs.astuple(_SERIES.decode(series)))
+        domain: Activity(*days, *msgspec.structs.astuple(_SERIES_DECODER.decode(series)))
         for domain, *days, series in rows
     }
 
@@ -75,18 +81,18 @@ def read_activity(
 def read_each_activity(
     connection: Connection, domains: Sequence[DomainName]
 ) -> Iterator[tuple[str, Activity]]:
-    """Yield the items of `read_activity` for a long list, of which only a part is in memory."""
-    for start in range(0, len(domains), _BATCH):
-        yield from read_activity(connection, domains[start : start + _BATCH]).items()
+    """Yield (domain name, activity) pairs, reading in batches to limit memory use."""
+    for start in range(0, len(domains), _BATCH_SIZE):
+        yield from read_activity(connection, domains[start : start + _BATCH_SIZE]).items()
 
 
 def read_running(connection: Connection, domain: str) -> RunningAds | None:
-    """Return the ads behind a domain's count; None if its last count has not stored them."""
-    row = connection.execute(_READ_RUNNING, {"domain": domain}).one_or_none()
+    """Return a domain's running ads by advertiser; None if its last count did not store them."""
+    row = connection.execute(_SELECT_RUNNING_ADS, {"domain": domain}).one_or_none()
     if row is None:
         return None
-    running = _RUNNING.decode(row.running)
-    # A worker of an earlier release replaces the count, and leaves these figures as they were.
+    running = _RUNNING_ADS_DECODER.decode(row.running)
+    # A worker of an earlier release updates the row but not `running`, which is then stale.
     return running if running.fetch_id == row.fetch_id else None
 
 
@@ -101,32 +107,33 @@ def store_activity(
 ) -> None:
     """Replace a domain's activity by what was counted after a check."""
     formats, total = counts.by_format.items(), add_up(counts.by_format.values())
+    # `[:TODAY]` drops the day of the check, which is unfinished.
     series = _StoredSeries(
         running=counts.running,
-        levels={name: one.running[:TODAY] for name, one in formats if any(one.running)},
-        starts={name: one.began for name, one in formats if any(one.began)},
+        levels={name: daily.running[:TODAY] for name, daily in formats if any(daily.running)},
+        starts={name: daily.began for name, daily in formats if any(daily.began)},
         regular=total.whole[:TODAY],
         rare=list(map(sub, total.drawn, total.regular))[:TODAY],
         ended=total.ended,
-        resumed=_by_index(total.resumed),
-        removed=_by_index(total.removed),
-        unseen=_by_index(total.unseen),
+        resumed=_to_sparse(total.resumed),
+        removed=_to_sparse(total.removed),
+        unseen=_to_sparse(total.unseen),
     )
-    ages = (age for age, level in enumerate(reversed(total.listed)) if level)
+    showing_ages = (age for age, level in enumerate(reversed(total.listed)) if level)
     running = counts.running_ads and replace(counts.running_ads, fetch_id=fetch_id)
-    values = {
+    parameters = {
         "domain": domain,
         "fetch": fetch_id,
         "running": sum(counts.running.values()),
         "checked_on": checked_on,
         "tracked_from": tracked_from,
-        "last_shown_on": next((checked_on - timedelta(days=age) for age in ages), None),
+        "last_shown_on": next((checked_on - timedelta(days=age) for age in showing_ages), None),
         "series": msgspec.json.encode(series).decode(),
         "running_ads": running and msgspec.json.encode(running).decode(),
     }
-    connection.execute(_STORE, values)
+    connection.execute(_UPSERT_ACTIVITY, parameters)
 
 
-def _by_index(series: Sequence[int]) -> Mapping[int, int]:
-    """Return a series without its days of zero."""
+def _to_sparse(series: Sequence[int]) -> Mapping[int, int]:
+    """Return the non-zero values of a series, by index."""
     return {index: ads for index, ads in enumerate(series) if ads}

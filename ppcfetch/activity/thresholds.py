@@ -1,6 +1,7 @@
-"""Every number that decides what counts as activity. Periods are in days.
+"""Thresholds for detecting acts: launches, new formats, cutbacks, stops and returns of ads.
 
-The numbers were chosen on the listings of a few real companies; see docs/activity.md.
+Periods are in days. A level is the number of ads being shown on a day, and a fall is a cutback or a
+stop. The values were tuned on the ads of a few real companies; see docs/activity.md.
 """
 
 from ppcfetch.days import LAG
@@ -11,29 +12,30 @@ HORIZON = 365
 RUNNING = LAG.days
 """An ad counts as running until this many days after its last showing."""
 RARE_SHARE = 1 / 3
-"""An ad is rare if it was shown on less than this share of the days of its span."""
+"""An ad is rare if it was shown on less than this fraction of the days of its lifetime."""
 DAILY_SHARE = 0.9
-"""An ad that was shown on a smaller share is expected to skip a day or two."""
+"""An ad shown on less than this fraction of its days is expected to skip a day or two."""
 SETTLED = 14
 """A fall is provisional until it has lasted this long, because new ads can be listed late."""
 SHORTEST_STOP = SETTLED - RUNNING
-"""A stop holds if so many days stay without any ad. Its last days were still being listed."""
+"""A stop stays valid if this many days remain without ads; its last days were still being
+listed."""
 STALL = 24
-"""How long the archive has been seen to hold new ads back: three weeks, and its usual delay."""
+"""The longest observed delay in listing new ads: three weeks, plus the archive's usual lag."""
 
 BIG_SHARE = 1 / 4
-"""A change is big from this share of the larger number, and from `FEW_ADS` ads."""
+"""A big change is at least this fraction of the larger number, and at least `FEW_ADS` ads."""
 KNOWN_DAYS = 14
 """An average needs this many days with a count, or half the days of its period."""
 
 MONTH = 28
-"""The days that give the recent level. After as many without any ad, new ads are a return."""
+"""The recent level is measured over this period. Ads after a gap this long are a return."""
 LATE = 30
 """How long before the previous check an act may have begun and still be found."""
 STALE = 60
-"""An older act is no news, such as one that a check finds after months without any."""
+"""An older act is not reported as news, for example after months without a check."""
 FEW_ADS = 3
-"""Fewer ads make no new format and no stop, and no return unless a stop was recorded."""
+"""The minimum ads for a new format, a stop, or a return that follows no recorded stop."""
 MANY_ADS = 5
 """A launch adds at least this many ads, and a cutback removes as many."""
 
@@ -42,23 +44,24 @@ LAUNCH_GROWTH = 1.5
 LAUNCH_PACE = 2
 """A launch starts at least this many times the ads of an average week."""
 PACE_DAYS = 84
-"""The days that give that average."""
+"""The average week for `LAUNCH_PACE` is measured over this period."""
 LAUNCH_GAP = 14
-"""The least distance between two launches."""
+"""The minimum time between two launches."""
 REPLACED_WITHIN = 35
-"""A batch may only replace a similar batch of so many days before, so its whole week is awaited."""
+"""New ads may just replace a similar batch up to this old, so their launch waits a full week."""
 REPLACED_SHARE = 0.75
-"""A fall waits out a stall if this share of its ads has started in each of two such periods."""
+"""A fall is confirmed only after `STALL` days if this fraction of the lost ads started in each of
+the last two periods of `REPLACED_WITHIN` days."""
 STRAY_SHARE = 0.15
-"""A day with less than this share of a batch's busiest day neither begins nor ends the batch."""
+"""A day with under this fraction of the ads of a batch's busiest day cannot begin or end it."""
 FORMAT_UNUSED = 180
 """A format is new after this many days without an ad."""
 FORMAT_KNOWN = 90
-"""Near the horizon, this many are enough."""
+"""Near the start of the counted year, this many days without the format are enough."""
 
 CUTBACK_SHARE = 0.5
-"""A cutback leaves at most this share of the usual level."""
+"""A cutback leaves at most this fraction of the usual level."""
 UNDONE_SHARE = 0.75
-"""A cutback never happened if ads that are listed late leave more than this share."""
+"""A cutback is disproved if late-listed ads raise the level above this fraction of the usual."""
 USUAL_DAYS = 56
-"""The days that give the usual level, and the least distance between two cutbacks."""
+"""The period over which the usual level is measured, and the minimum time between two cutbacks."""

@@ -1,10 +1,11 @@
-"""After a complete check, store a domain's levels and write the events of its acts.
+"""Count a domain's ads by day after a complete check, and store its acts (launches, stops etc.).
 
-The end of a check only queues this, so that it costs the same for any number of ads. A sweep then
-counts the year again, since late and vanished ads change the past too.
+The end of a check (an update of the domain's ads) only queues this work, so that ending costs the
+same for any number of ads. A sweep, a worker's periodic maintenance round, calls `count_queued`.
+The whole year is counted again, since late-listed and removed ads change the past too.
 
-Each count records the version of its rules. Sweeps count the domains of earlier rules again, and
-notify nobody. An older worker leaves its own version, so it can neither use up nor undo that work.
+Each count records the version of its rules. Sweeps recount domains with an earlier version, and
+notify nobody. A count by an older worker is marked with the older version, so it is redone too.
 """
 
 import time
@@ -24,14 +25,15 @@ from ppcfetch.tracking.events.day_queue import QueuedDays, take_step, work_throu
 from ppcfetch.tracking.events.kinds import Kind
 
 COUNTING_RULES = 1
-"""Raise this with every change to counts or acts that should reach the stored ones."""
+"""The version of the rules. Increment it to have stored counts and acts recomputed."""
 
 _TASK = "activity"
 SMALL = 10_000
-"""So many ads are counted in a moment."""
+"""A domain with at most this many ads can be counted while a user waits."""
 
-# A new list fills before its author's eyes, and its rows have no earlier count to show.
-_IS_AWAITED = text("""
+# Whether the domain is small and a user is waiting for its check. That includes a first import: the
+# user watches the new domain list fill up, and there is no earlier count to show.
+_SELECT_IS_AWAITED = text("""
 SELECT ads <= :small AND (
     promoted_at IS NOT NULL OR reason NOT IN ('schedule', 'import')
     OR reason = 'import' AND NOT EXISTS (SELECT FROM domain_activity WHERE domain = :domain)
@@ -39,8 +41,8 @@ SELECT ads <= :small AND (
 FROM domains JOIN fetches ON fetches.id = complete_fetch_id WHERE domains.domain = :domain
 """)
 
-# A few at a time, so that checks which end meanwhile come first. A domain that is being checked
-# waits: a count without news could swallow a launch in the pages that are saved so far.
+# Queues only a few domains, so that checks which end meanwhile come first. Skips domains that are
+# being checked: a silent recount could find a launch in the ads saved so far and never report it.
 _QUEUE_OUTDATED = text(f"""
 INSERT INTO event_queue (domain, task, first_day, last_day)
 SELECT domain, '{_TASK}', checked_on, checked_on FROM domain_activity counted
@@ -51,9 +53,11 @@ LIMIT 5
 ON CONFLICT (domain, task) DO NOTHING
 """)
 
-_NOTE_RULES = text(f"UPDATE domain_activity SET rules = {COUNTING_RULES} WHERE domain = :domain")
+_RECORD_RULES_VERSION = text(
+    f"UPDATE domain_activity SET rules = {COUNTING_RULES} WHERE domain = :domain"
+)
 
-_CHECK = text(f"""
+_SELECT_LAST_CHECK = text(f"""
 SELECT id, finished_at, (
     SELECT min(day) FROM events
     WHERE domain = :domain AND kind = '{Kind.TRACKING_BEGAN}' AND advertiser_id IS NULL
@@ -66,42 +70,48 @@ FROM complete_checks WHERE domain = :domain AND NOT is_doubted ORDER BY id DESC 
 
 
 def count_queued(engine: Engine, length: timedelta) -> int:
-    """Record the activity of queued, and then of outdated domains for this long; return how many.
+    """Count queued domains, then those with outdated rules, for `length`; return how many.
 
     Raises: DatabaseUnavailable.
     """
-    end = time.monotonic() + length.total_seconds()
+    deadline = time.monotonic() + length.total_seconds()
     counted = work_through(engine, _TASK, length, _record_queued)
-    while (left := end - time.monotonic()) > 0 or not counted:
+    while (remaining := deadline - time.monotonic()) > 0 or not counted:
         with translated(), engine.begin() as connection:
             if not connection.execute(_QUEUE_OUTDATED).rowcount:
                 break
-        counted += work_through(engine, _TASK, timedelta(seconds=left), _record_queued)
+        counted += work_through(engine, _TASK, timedelta(seconds=remaining), _record_queued)
     return counted
 
 
 def count_if_awaited(connection: Connection, domain: str) -> None:
-    """Record a small domain's activity at once, if a person is waiting for its check to end."""
-    if connection.scalar(_IS_AWAITED, {"domain": domain, "small": SMALL}):
+    """Record a small domain's activity immediately if a user is waiting for its check."""
+    if connection.scalar(_SELECT_IS_AWAITED, {"domain": domain, "small": SMALL}):
         take_step(connection, {"task": _TASK, "domain": domain}, _record_queued)
 
 
 def record_activity(connection: Connection, domain: str, news_from: date | None = None) -> None:
-    """Store a domain's levels and acts as of its last complete check that is not in doubt.
+    """Store a domain's daily counts and acts as of its last complete, trusted check.
 
-    `news_from` is the first day that no earlier check has covered. Without it, no act is news.
-    A list that has always been cut is not counted: its missing past would look like a launch.
+    `news_from` is the first day that no earlier check has covered; if None, nobody is notified. A
+    domain whose listing in the archive has always been truncated is not counted, because its
+    missing past would look like a launch.
     """
-    row = connection.execute(_CHECK, {"domain": domain}).one_or_none()
+    row = connection.execute(_SELECT_LAST_CHECK, {"domain": domain}).one_or_none()
     if row is not None and (row.counted_on or not read_cut_lists(connection, [domain])):
-        _count(connection, domain, row, news_from)
-    connection.execute(_NOTE_RULES, {"domain": domain})
+        _count_and_store(connection, domain, row, news_from)
+    connection.execute(_RECORD_RULES_VERSION, {"domain": domain})
 
 
-def _count(connection: Connection, domain: str, row: Row[Any], news_from: date | None) -> None:
+def _count_and_store(
+    connection: Connection, domain: str, row: Row[Any], news_from: date | None
+) -> None:
     today = archive_day(row.finished_at)
-    gap = max((today - (row.counted_on or today)).days, 0)
-    counts, tracked_from = count_by_day(connection, domain, today, gap), row.tracked_from or today
+    gap_days = max((today - (row.counted_on or today)).days, 0)
+    counts, tracked_from = (
+        count_by_day(connection, domain, today, gap_days),
+        row.tracked_from or today,
+    )
     store_activity(
         connection, domain, counts, fetch_id=row.id, checked_on=today, tracked_from=tracked_from
     )
@@ -110,5 +120,6 @@ def _count(connection: Connection, domain: str, row: Row[Any], news_from: date |
 
 
 def _record_queued(connection: Connection, queued: QueuedDays) -> date:
+    """Process a queue entry. Returning its first day tells `work_through` that it is finished."""
     record_activity(connection, queued.domain, queued.news_from)
     return queued.first_day

@@ -1,12 +1,15 @@
-"""Write the events of a complete check, in the transaction that ends it.
+"""Write the events of a check (an update of a domain's ads), in the transaction that ends it.
 
-Only an earlier takedown makes this read the table of ads. Saving a page notes its recently started
-ads in `pending_ads`, and `domain_advertisers.state` says what each advertiser was at the last
-complete check. So what a failed check has found belongs to the next complete one.
+The events are new ads, advertisers that arrive or go quiet (no ad for 30 days), and *takedowns*, in
+which almost all running ads leave Google's archive. Users are notified of events with `is_news`.
+
+A complete check reads the large table `ads` only after a takedown. Otherwise it uses `pending_ads`,
+where each saved page records its recently started ads, and `domain_advertisers.state`, the state at
+the last complete check. So what a failed check found is reported by the next complete one.
 
 An ad is new in the check that first finds it, unless it began before `days.first_new_day`: then a
-more thorough check has found an old ad. Such an ad is still a warning if it runs and its advertiser
-is somebody else. To a first check, the ads of its last 7 days are new.
+more thorough check has found an old ad. If that ad is running, it still warns users who marked its
+advertiser as "somebody else". In a first check, the ads of the last 7 days are new.
 """
 
 from dataclasses import dataclass
@@ -19,13 +22,15 @@ from ppcfetch.tracking.events.day_queue import MERGE
 from ppcfetch.tracking.events.kinds import SHOWN, Kind
 
 PAST = timedelta(days=365)
-"""How far before a domain's first check its events are filled in."""
+"""How far before a domain's first check its events are backfilled."""
 UNSHOWN = timedelta(days=7)
 """A phrase has ended when no ad has shown it for this long."""
 
 _DAY = timedelta(days=1)
 
-_BEFORE = f"""
+# One row: the end of the previous complete check, the days on which tracking and any ongoing
+# takedown began, the ads first found since that check, and whether removed ads may have reappeared.
+_SELECT_PREVIOUS_STATE = f"""
 SELECT previous.finished_at AS compared_at, (
     SELECT day FROM events
     WHERE domain = %(domain)s AND advertiser_id IS NULL AND kind = '{Kind.TRACKING_BEGAN}' LIMIT 1
@@ -42,19 +47,20 @@ FROM (SELECT) one LEFT JOIN (
 ) previous ON true
 """.encode()
 
-_OF_DOMAIN = b"""
+_INSERT_DOMAIN_EVENT = b"""
 INSERT INTO events (domain, kind, fetch_id, known_at, day, ads, away_since)
 VALUES (%(domain)s, %(kind)s, %(fetch)s, %(known_at)s, %(day)s, %(ads)s, %(away_since)s)
 """
 
-# Whoever of them is seen again is back, however recently their ads were shown.
+# Marks the advertisers that this check missed. If seen again they count as having returned, however
+# short the gap.
 _REMOVE_ADVERTISERS = b"""
 UPDATE domain_advertisers held SET is_removed = true, state = 'removed', away_since = last_shown
 WHERE domain = %(domain)s AND seen_in IS DISTINCT FROM %(fetch)s
 """
 
-# The ads that have returned or are new, of the advertisers that the lasting takedown has hit.
-_BACK = b"""
+# Counts the returned or new ads of the advertisers affected by the ongoing takedown.
+_COUNT_RETURNED_ADS = b"""
 SELECT CAST(coalesce(sum(listed.ads - held.ads_left), 0) AS bigint) AS ads
 FROM takedowns JOIN domain_advertisers held USING (domain), LATERAL (
     SELECT count(*) AS ads FROM ads
@@ -64,8 +70,8 @@ FROM takedowns JOIN domain_advertisers held USING (domain), LATERAL (
 WHERE takedowns.domain = %(domain)s AND ads_left IS NOT NULL AND seen_in > takedowns.fetch_id
 """
 
-# The ads that the owner has started in another account since the old ones were last found.
-_MOVED = f"""
+# Counts the ads that the domain's owner started in another account since the old were last found.
+_COUNT_MOVED_ADS = f"""
 SELECT count(*) AS ads
 FROM takedowns JOIN owner_accounts USING (domain)
 JOIN domain_advertisers USING (domain, advertiser_id) JOIN ads USING (domain, advertiser_id)
@@ -81,8 +87,8 @@ _END_TAKEDOWN = b"""
 UPDATE domain_advertisers SET ads_left = NULL WHERE domain = %(domain)s AND ads_left IS NOT NULL
 """
 
-# Removed ads count again once more have returned than are still missing of the active ones. Only a
-# full check looks, and the one that ends the warning.
+# Removed ads count again once the returned ads outnumber the active ads that are still missing.
+# This runs only in a full check, and in the check that ends the takedown.
 _UNDO_REMOVAL = f"""
 UPDATE events down SET is_undone = true
 WHERE domain = %(domain)s AND kind = '{Kind.TAKEN_DOWN}' AND advertiser_id IS NULL
@@ -94,9 +100,10 @@ WHERE domain = %(domain)s AND kind = '{Kind.TAKEN_DOWN}' AND advertiser_id IS NU
     )
 """.encode()
 
-# An advertiser has come if it was not active at the last check, and now would have been. It must
-# have been shown since: otherwise only the clock was set back.
-_CHANGED_ADVERTISERS = b"""
+# One row per advertiser whose stored state is outdated. `has_come` means that it was not active at
+# the last check, but its latest showing is recent enough for that. A quiet advertiser must have a
+# newer showing too: otherwise the clock was merely set back.
+_SELECT_STATE_CHANGES = b"""
 SELECT advertiser_id, state, first_shown, last_shown, away_since, has_come, was_active, is_active
 FROM domain_advertisers, LATERAL (
     SELECT state IS DISTINCT FROM 'active' AND last_shown >= %(was_active_from)s
@@ -111,8 +118,9 @@ WHERE domain = %(domain)s AND NOT is_removed AND (
 )
 """
 
-# In the same shape: the active advertisers that no earlier check of the newest ads has found.
-_NEWCOMERS = b"""
+# The same columns, for a domain without a complete check: the active advertisers that no earlier
+# partial check has found.
+_SELECT_NEWCOMERS = b"""
 SELECT advertiser_id, state, first_shown, last_shown, away_since,
     true AS has_come, true AS was_active, true AS is_active
 FROM domain_advertisers held, (
@@ -125,15 +133,15 @@ WHERE domain = %(domain)s AND state IS NULL AND last_shown >= %(active_from)s
     )
 """
 
-_NOTE_STATE = b"""
+_SET_STATE = b"""
 UPDATE domain_advertisers SET state = %(state)s,
     away_since = CASE %(state)s WHEN 'active' THEN away_since ELSE last_shown END
 WHERE domain = %(domain)s AND advertiser_id = ANY(CAST(%(advertisers)s AS text[]))
 """
 
-# Of those who pay at a first check, only those are new whose ads all are. An advertiser is not new
-# to its own check. One that has come and gone between two checks is no news.
-_CAME = f"""
+# Inserts one event per new or returning advertiser, with its number of active ads. At a first
+# check, an advertiser is new only if all its ads are, so an undated ad rules it out.
+_INSERT_ARRIVALS = f"""
 INSERT INTO events (domain, kind, fetch_id, known_at, advertiser_id, day, away_since, ads, is_news)
 SELECT %(domain)s, '{Kind.ADVERTISER_ACTIVE}', %(fetch)s, %(known_at)s, came.advertiser_id,
     least(came.day, resumed.day), away_since, counted.ads, is_news
@@ -155,7 +163,7 @@ WHERE (%(is_first)s AND is_undated) IS NOT true
 ORDER BY came.advertiser_id
 """.encode()
 
-_WENT_QUIET = f"""
+_INSERT_QUIET_EVENTS = f"""
 INSERT INTO events (domain, kind, fetch_id, known_at, advertiser_id, day, away_since, is_news)
 SELECT %(domain)s, '{Kind.ADVERTISER_QUIET}', %(fetch)s, %(known_at)s, advertiser_id,
     away_since + {ACTIVE.days}, away_since, is_news
@@ -165,7 +173,8 @@ FROM unnest(
 ORDER BY advertiser_id
 """.encode()
 
-_NEW_ADS = f"""
+# Consumes the domain's `pending_ads`, and inserts their events, grouped by advertiser and day.
+_INSERT_NEW_AD_EVENTS = f"""
 WITH found AS (
     DELETE FROM pending_ads WHERE domain = %(domain)s
     RETURNING *, {archive_day_sql("first_shown")} AS day
@@ -182,7 +191,7 @@ GROUP BY advertiser_id, day, is_new, only_warns ORDER BY day, advertiser_id
 RETURNING ads
 """.encode()
 
-_QUEUE_PAST = f"""
+_QUEUE_BACKFILL = f"""
 INSERT INTO event_queue (domain, task, first_day, last_day)
 VALUES (%(domain)s, 'past', %(past_from)s, %(today)s) {MERGE}
 """.encode()
@@ -192,7 +201,7 @@ INSERT INTO event_queue (domain, task, first_day, last_day, news_from)
 VALUES (%(domain)s, 'activity', %(today)s, %(today)s, %(news_from)s) {MERGE}
 """.encode()
 
-_QUEUE_ENDINGS = f"""
+_QUEUE_PHRASE_ENDINGS = f"""
 INSERT INTO event_queue (domain, task, first_day, last_day, news_from)
 SELECT %(domain)s, 'endings', %(next_day)s, %(today)s, %(next_day)s
 WHERE EXISTS (SELECT FROM ad_versions WHERE domain = %(domain)s) {MERGE}
@@ -201,62 +210,74 @@ WHERE EXISTS (SELECT FROM ad_versions WHERE domain = %(domain)s) {MERGE}
 
 @dataclass(frozen=True, slots=True)
 class CompleteCheck:
-    """A check that has just read its domain to the end, and is believed."""
+    """A check that has just read its domain's ads to the end, and whose result is accepted."""
 
     domain: str
     fetch_id: int
     finished_at: datetime
     checked_before: datetime | None
-    """End of the check before it that reached the end, believed or not."""
+    """When the previous check that read to the end finished, accepted or not."""
     found: int
     listed_before: int = 0
-    """Without effect."""
+    """Unused; kept for compatibility."""
     lost: int = 0
+    """The number of ads lost in a takedown that this check confirms; otherwise 0."""
 
 
 def write_events(raw: Raw, check: CompleteCheck, *, is_partial: bool = False) -> None:
-    """Store what a check has found, and queue what takes longer. Its domain must be locked.
+    """Store a check's events, and queue the slower work. The caller must lock the domain.
 
-    A check that `is_partial` has read only the newest ads: its list broke off, or the domain has
-    never been read whole. It proves which advertisers and ads have come, and nothing about those
-    that it has not found.
+    A check that `is_partial` has read only the newest ads: the archive's listing broke off, or the
+    domain has never been read completely. It can prove arrivals and new ads, but no absence.
     """
     values: dict[str, Any] = {"domain": check.domain, "fetch": check.fetch_id}
-    before = ask(raw, _BEFORE, values).fetchall()[0]
-    is_first, today = before.tracked_from is None and not is_partial, archive_day(check.finished_at)
+    previous = ask(raw, _SELECT_PREVIOUS_STATE, values).fetchall()[0]
+    is_first, today = (
+        previous.tracked_from is None and not is_partial,
+        archive_day(check.finished_at),
+    )
     # Retention may have deleted the previous fetch, and the clock may have been set back.
-    compared_at = None if is_first else before.compared_at or check.checked_before
-    then = min(archive_day(compared_at or check.finished_at), today)
+    compared_at = None if is_first else previous.compared_at or check.checked_before
+    previous_day = min(archive_day(compared_at or check.finished_at), today)
     values |= {
         "known_at": check.finished_at,
         "is_first": is_first,
         "today": today,
-        "next_day": then + _DAY,
-        "old_until": then - RECENT if is_first else first_new_day(today, then) - _DAY,
+        "next_day": previous_day + _DAY,
+        "old_until": previous_day - RECENT
+        if is_first
+        else first_new_day(today, previous_day) - _DAY,
         "quiet_until": today - ACTIVE,
         "active_from": start_of(today - ACTIVE + _DAY),
-        "was_active_from": start_of(then - ACTIVE + _DAY),
-        "past_from": (before.tracked_from or today) - PAST,
+        "was_active_from": start_of(previous_day - ACTIVE + _DAY),
+        "past_from": (previous.tracked_from or today) - PAST,
     }
     if is_partial:
-        changed = ask(raw, _CHANGED_ADVERTISERS if before.tracked_from else _NEWCOMERS, values)
-        _write_for_advertisers(raw, values, [row for row in changed.fetchall() if row.is_active])
-        ask(raw, _NEW_ADS, values)
+        changed = ask(
+            raw, _SELECT_STATE_CHANGES if previous.tracked_from else _SELECT_NEWCOMERS, values
+        )
+        _write_advertiser_events(raw, values, [row for row in changed.fetchall() if row.is_active])
+        ask(raw, _INSERT_NEW_AD_EVENTS, values)
         return
-    _write_for_domain(raw, check, before, values)
-    _write_for_advertisers(raw, values, ask(raw, _CHANGED_ADVERTISERS, values).fetchall())
-    recent = sum(row.ads for row in ask(raw, _NEW_ADS, values).fetchall())
-    if recent < (before.new or 0) or (is_first and check.found):
-        ask(raw, _QUEUE_PAST, values)
-    ask(raw, _QUEUE_ACTIVITY, {**values, "news_from": today if is_first else then + _DAY})
-    if today > then:
-        ask(raw, _QUEUE_ENDINGS, values)
+    _write_domain_events(raw, check, previous, values)
+    _write_advertiser_events(raw, values, ask(raw, _SELECT_STATE_CHANGES, values).fetchall())
+    reported_ads = sum(row.ads for row in ask(raw, _INSERT_NEW_AD_EVENTS, values).fetchall())
+    # Older ads were not in `pending_ads`, so their events must be backfilled.
+    if reported_ads < (previous.new or 0) or (is_first and check.found):
+        ask(raw, _QUEUE_BACKFILL, values)
+    ask(raw, _QUEUE_ACTIVITY, {**values, "news_from": today if is_first else previous_day + _DAY})
+    if today > previous_day:
+        ask(raw, _QUEUE_PHRASE_ENDINGS, values)
 
 
-def _write_for_domain(raw: Raw, check: CompleteCheck, before: Any, values: dict[str, Any]) -> None:
+def _write_domain_events(
+    raw: Raw, check: CompleteCheck, previous: Any, values: dict[str, Any]
+) -> None:
+    """Record the start of tracking, a takedown, or the end of a takedown."""
+
     def write(kind: Kind, **columns: object) -> None:
         defaults = {"day": values["today"], "ads": check.found, "away_since": None}
-        ask(raw, _OF_DOMAIN, {**values, **defaults, "kind": kind.value, **columns})
+        ask(raw, _INSERT_DOMAIN_EVENT, {**values, **defaults, "kind": kind.value, **columns})
 
     if values["is_first"]:
         write(Kind.TRACKING_BEGAN)
@@ -264,39 +285,48 @@ def _write_for_domain(raw: Raw, check: CompleteCheck, before: Any, values: dict[
         ask(raw, _REMOVE_ADVERTISERS, values)
         first_missed = archive_day(check.checked_before or check.finished_at)
         write(Kind.TAKEN_DOWN, ads=check.lost, day=min(first_missed, values["today"]))
-    elif before.taken_down_on:
-        back, moved = (ask(raw, count, values).fetchall()[0].ads for count in (_BACK, _MOVED))
-        if ads := back + moved:
+    elif previous.taken_down_on:
+        returned, moved = (
+            ask(raw, query, values).fetchall()[0].ads
+            for query in (_COUNT_RETURNED_ADS, _COUNT_MOVED_ADS)
+        )
+        if ads := returned + moved:
             ask(raw, _END_TAKEDOWN, values)
             ask(raw, _UNDO_REMOVAL, values)
-            kind = Kind.ADS_BACK if back else Kind.ADS_MOVED
-            write(kind, ads=ads, away_since=before.taken_down_on)
-    elif before.may_find_removed:
+            kind = Kind.ADS_BACK if returned else Kind.ADS_MOVED
+            write(kind, ads=ads, away_since=previous.taken_down_on)
+    elif previous.may_find_removed:
         ask(raw, _UNDO_REMOVAL, values)
 
 
-def _write_for_advertisers(raw: Raw, values: dict[str, Any], changed: list[Any]) -> None:
+def _write_advertiser_events(raw: Raw, values: dict[str, Any], changed: list[Any]) -> None:
     for state, is_active in (("active", True), ("quiet", False)):
         if advertisers := [row.advertiser_id for row in changed if row.is_active == is_active]:
-            ask(raw, _NOTE_STATE, {**values, "state": state, "advertisers": advertisers})
-    if came := [row for row in changed if row.has_come and _is_arrival(row, values)]:
-        rows = {
-            "advertisers": [row.advertiser_id for row in came],
-            "days": [min(_arrived_on(row, values), values["today"]) for row in came],
-            "away": [row.away_since and archive_day(row.away_since) for row in came],
-            "news": [row.is_active for row in came],
+            ask(raw, _SET_STATE, {**values, "state": state, "advertisers": advertisers})
+    if arrivals := [row for row in changed if row.has_come and _is_arrival(row, values)]:
+        columns = {
+            "advertisers": [row.advertiser_id for row in arrivals],
+            "days": [min(_arrived_on(row, values), values["today"]) for row in arrivals],
+            "away": [row.away_since and archive_day(row.away_since) for row in arrivals],
+            # An advertiser that came and went between two checks is not news.
+            "news": [row.is_active for row in arrivals],
         }
-        ask(raw, _CAME, values | rows)
+        ask(raw, _INSERT_ARRIVALS, values | columns)
     if gone := [row for row in changed if row.was_active and row.last_shown and not row.is_active]:
-        rows = {
+        columns = {
             "advertisers": [row.advertiser_id for row in gone],
             "away": [archive_day(row.last_shown) for row in gone],
             "news": [not row.has_come for row in gone],
         }
-        ask(raw, _WENT_QUIET, values | rows)
+        ask(raw, _INSERT_QUIET_EVENTS, values | columns)
 
 
 def _is_arrival(row: Any, values: dict[str, Any]) -> bool:
+    """Return whether an advertiser that became active gets an event.
+
+    A returning advertiser always does. A new one does not if it is itself the target of the check,
+    or if a first check finds that it has older ads.
+    """
     if row.away_since is not None:
         return True
     is_recent = row.first_shown and archive_day(row.first_shown) > values["old_until"]
@@ -304,7 +334,7 @@ def _is_arrival(row: Any, values: dict[str, Any]) -> bool:
 
 
 def _arrived_on(row: Any, values: dict[str, Any]) -> date:
-    """Return the day by which an advertiser had arrived. A new ad may prove an earlier one."""
+    """Return the day by which an advertiser had arrived. A new ad may prove an earlier day."""
     if row.state == "removed":
         return archive_day(values["known_at"])
     return archive_day(row.last_shown if row.away_since else row.first_shown or row.last_shown)

@@ -1,4 +1,9 @@
-"""The table `event_queue`: for each domain and task, the days whose events are still missing."""
+"""A PostgreSQL work queue for deriving a domain's events in the background.
+
+A row of `event_queue` holds a domain, a task (such as `past`, the backfill) and the date range
+whose events are still missing. Workers call `work_through` periodically. Each step processes the
+latest days of one row and shortens its range, until the row can be deleted.
+"""
 
 import time
 from collections.abc import Callable, Iterator
@@ -15,9 +20,9 @@ BACKOFF = """
 clock_timestamp()
     + least(greatest(clock_timestamp() - queued_at, interval '0') / 10, interval '1 day')
 """
-"""When a queued row is taken again: after a tenth of its time in the queue, or a day."""
+"""SQL for a row's next retry: after a tenth of its time in the queue, but at most a day."""
 IS_DUE = "(retry_at IS NULL OR retry_at <= :until OR retry_at > clock_timestamp() + interval '1d')"
-"""Whether that time has come. It is further away than a day only if the clock was set back."""
+"""SQL for whether a row is due. A retry over a day ahead means that the clock was set back."""
 
 MERGE = """
 ON CONFLICT (domain, task) DO UPDATE SET
@@ -26,11 +31,11 @@ ON CONFLICT (domain, task) DO UPDATE SET
     news_from = least(event_queue.news_from, excluded.news_from),
     retry_at = NULL
 """
-"""How an `INSERT INTO event_queue` adds to the days that already wait."""
+"""The clause that makes an `INSERT INTO event_queue` widen an existing row's date range."""
 
-_NOW = text("SELECT clock_timestamp()")
+_SELECT_NOW = text("SELECT clock_timestamp()")
 
-_TAKE = text(f"""
+_TAKE_NEXT_DOMAIN = text(f"""
 UPDATE event_queue SET retry_at = {BACKOFF}
 WHERE task = :task AND domain = (
     SELECT domain FROM event_queue WHERE task = :task AND {IS_DUE}
@@ -39,18 +44,18 @@ WHERE task = :task AND domain = (
 RETURNING domain
 """)
 
-_LOCK = text("""
+_LOCK_ROW = text("""
 SELECT domain, first_day, last_day, news_from FROM event_queue
 WHERE task = :task AND domain = :domain FOR UPDATE SKIP LOCKED
 """)
 
-# Other domains come first, so that a large one delays none.
-_SHORTEN = text("""
+# Also moves the row to the back of the queue, so that a large domain does not delay the others.
+_SHORTEN_RANGE = text("""
 UPDATE event_queue SET last_day = :last_day, retry_at = NULL, queued_at = clock_timestamp()
 WHERE task = :task AND domain = :domain
 """)
 
-_DELETE = text("DELETE FROM event_queue WHERE task = :task AND domain = :domain")
+_DELETE_ROW = text("DELETE FROM event_queue WHERE task = :task AND domain = :domain")
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,29 +66,29 @@ class QueuedDays:
     first_day: date
     last_day: date
     news_from: date | None
-    """Events of this day or later are news; None if none are."""
+    """Users are notified of events from this day on; if None, of no events."""
 
 
 class Failures:
-    """Keeps the error of one domain until the other domains have had their turn."""
+    """Defers the first error until the block ends, so that one domain cannot block the others."""
 
     def __init__(self) -> None:
-        self._first: Exception | None = None
+        self._first_error: Exception | None = None
 
     def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_error: object) -> None:
-        if self._first:
-            raise self._first
+        if self._first_error:
+            raise self._first_error
 
     @contextmanager
     def kept(self) -> Iterator[None]:
-        """Run the work of one domain, and keep its error."""
+        """Catch an error in one domain's work, and save it if it is the first."""
         try:
             yield
         except Exception as error:  # noqa: BLE001 - raised later
-            self._first = self._first or error
+            self._first_error = self._first_error or error
 
 
 def work_through(
@@ -92,25 +97,26 @@ def work_through(
     length: timedelta,
     step: Callable[[Connection, QueuedDays], date | None],
 ) -> int:
-    """Take steps for this long, at least one; return how many made progress.
+    """Run `step` on due rows until none is left or `length` has passed, trying at least one.
 
-    A step derives the events of the last days and returns the first of them, or None to wait.
+    `step` processes the latest days of a row and returns the earliest day that it covered, or None
+    to be retried later. Return the number of steps that made progress.
     Raises: DatabaseUnavailable; at the end, the first error of a step.
     """
-    end, steps = time.monotonic() + length.total_seconds(), 0
+    deadline, step_count = time.monotonic() + length.total_seconds(), 0
     with translated(), Failures() as failures, engine.connect() as connection:
         with connection.begin():
-            due = {"task": task, "until": connection.scalar(_NOW)}
+            parameters = {"task": task, "until": connection.scalar(_SELECT_NOW)}
         while True:
-            # Committed apart, so that a domain that fails does not stay first in line.
+            # Commit the retry time separately, so that a failing domain does not stay first.
             with connection.begin():
-                domain = connection.scalar(_TAKE, due)
+                domain = connection.scalar(_TAKE_NEXT_DOMAIN, parameters)
             if domain is None:
-                return steps
+                return step_count
             with failures.kept(), connection.begin():
-                steps += take_step(connection, {"task": task, "domain": domain}, step)
-            if time.monotonic() >= end:
-                return steps
+                step_count += take_step(connection, {"task": task, "domain": domain}, step)
+            if time.monotonic() >= deadline:
+                return step_count
 
 
 def take_step(
@@ -118,12 +124,15 @@ def take_step(
     key: dict[str, str],
     step: Callable[[Connection, QueuedDays], date | None],
 ) -> bool:
-    """Take one step for a domain and a task, unless another sweep does; return if it led on."""
-    row = connection.execute(_LOCK, key).one_or_none()
-    if row is None or (reached := step(connection, QueuedDays(*row))) is None:
+    """Run `step` on the row with `key` (task and domain); return whether it made progress.
+
+    A row that another worker has locked is skipped.
+    """
+    row = connection.execute(_LOCK_ROW, key).one_or_none()
+    if row is None or (done_from := step(connection, QueuedDays(*row))) is None:
         return False
-    if reached > row.first_day:
-        connection.execute(_SHORTEN, {**key, "last_day": reached - timedelta(days=1)})
+    if done_from > row.first_day:
+        connection.execute(_SHORTEN_RANGE, {**key, "last_day": done_from - timedelta(days=1)})
     else:
-        connection.execute(_DELETE, key)
+        connection.execute(_DELETE_ROW, key)
     return True

@@ -1,7 +1,10 @@
-"""Fill in the events of ads and advertisers that no check has reported, from the ads' dates.
+"""Backfill a domain's history with events for new ads and advertisers, from the ads' dates.
 
-That is the year before a domain's first check, and old ads that a later one finds. Only what is
-missing is written, so doing it again adds nothing. None of it is news.
+Normally a check (an update of the domain's ads) writes these events. Workers call `fill_past` for
+what no check reported: the year before the first check, and old ads that a later check finds. Only
+missing events are written, so the backfill is idempotent. Nobody is notified of them.
+
+`ad_days` counts the ads that started and ended on each day; an empty advertiser ID is the total.
 """
 
 from datetime import date, timedelta
@@ -13,12 +16,11 @@ from ppcfetch.days import ACTIVE, archive_day_sql, start_of_sql
 from ppcfetch.tracking.events.day_queue import QueuedDays, work_through
 from ppcfetch.tracking.events.kinds import SHOWN, Kind
 
-_STEP = 20_000
-"""About as many ads as one transaction reads, unless more have started on a single day."""
-_PAYERS = 250
-"""Advertisers whose days one statement reads."""
+_AD_BATCH_SIZE = 20_000
+"""Roughly how many ads one transaction reads. Ads that started on the same day are never split."""
+_ADVERTISER_BATCH_SIZE = 250
 
-_FIRST_OF_STEP = text("""
+_SELECT_BATCH_START = text("""
 SELECT max(day) FROM (
     SELECT day, sum(sum(started)) OVER (ORDER BY day DESC) AS ads FROM ad_days
     WHERE domain = :domain AND advertiser_id = '' AND day BETWEEN :first_day AND :last_day
@@ -26,19 +28,21 @@ SELECT max(day) FROM (
 ) latest WHERE ads >= :step
 """)
 
-_FIRST_CHECK = text(f"""
+_SELECT_FIRST_CHECK = text(f"""
 SELECT min(fetch_id) FROM events
 WHERE domain = :domain AND kind = '{Kind.TRACKING_BEGAN}' AND advertiser_id IS NULL
 """)
 
-_RECENT_ADVERTISERS = text(f"""
+_SELECT_RECENT_ADVERTISERS = text(f"""
 SELECT advertiser_id FROM domain_advertisers
 WHERE domain = :domain AND state IS NOT NULL
     AND last_shown >= {start_of_sql(f"CAST(:first_day AS date) - {ACTIVE.days}")}
 ORDER BY advertiser_id
 """)
 
-_ADS = text(f"""
+# Inserts one event per advertiser and day on which more ads started than are `reported` (in events,
+# or pending). `missing` has the difference, and `started` supplies example ad IDs.
+_INSERT_NEW_AD_EVENTS = text(f"""
 WITH reported AS MATERIALIZED (
     SELECT advertiser_id, day, ads, creative_ids FROM events
     WHERE domain = :domain AND kind = '{Kind.NEW_ADS}' AND day BETWEEN :first_day AND :last_day
@@ -76,10 +80,11 @@ FROM (
 GROUP BY day, advertiser_id HAVING max(ads) > 0 ORDER BY day, advertiser_id
 """)
 
-# An ad is active from its first day until 30 days after its last. An advertiser comes and goes when
-# the number of its active ads leaves or reaches zero. From its first event on, checks tell that.
-# Ads without a last day were never active, so they are taken out again.
-_ADVERTISERS = text(f"""
+# Inserts one event for each day on which an advertiser's number of active ads leaves or reaches
+# zero (`turns`), up to its first existing event; from then on, checks report these changes. An ad
+# is active from its first day until 30 days after its last. Ads without a last day were never
+# active, so the second half of `changes` cancels them out.
+_INSERT_ADVERTISER_EVENTS = text(f"""
 WITH changes AS (
     SELECT advertiser_id, turn.*
     FROM ad_days,
@@ -120,22 +125,26 @@ ORDER BY turns.day, advertiser_id
 
 
 def fill_past(engine: Engine, length: timedelta) -> int:
-    """Fill in the past of queued domains for this long, the latest days first; return the steps.
+    """Backfill queued domains for `length`, latest days first; return the number of batches.
 
     Raises: DatabaseUnavailable.
     """
-    return work_through(engine, "past", length, _fill_last_days)
+    return work_through(engine, "past", length, _backfill_batch)
 
 
-def _fill_last_days(connection: Connection, queued: QueuedDays) -> date:
+def _backfill_batch(connection: Connection, queued: QueuedDays) -> date:
+    """Backfill the latest queued days, and return the earliest day covered."""
     days = {"domain": queued.domain, "first_day": queued.first_day, "last_day": queued.last_day}
-    first: date = connection.scalar(_FIRST_OF_STEP, {**days, "step": _STEP}) or queued.first_day
-    fetch_id = connection.scalar(_FIRST_CHECK, days)
-    values = {**days, "first_day": first, "fetch": fetch_id, "formats": sorted(FORMATS)}
-    connection.execute(_ADS, values)
+    first: date = (
+        connection.scalar(_SELECT_BATCH_START, {**days, "step": _AD_BATCH_SIZE}) or queued.first_day
+    )
+    fetch_id = connection.scalar(_SELECT_FIRST_CHECK, days)
+    parameters = {**days, "first_day": first, "fetch": fetch_id, "formats": sorted(FORMATS)}
+    connection.execute(_INSERT_NEW_AD_EVENTS, parameters)
+    # Advertisers are backfilled once, with the final batch.
     if first == queued.first_day:
-        every = connection.scalars(_RECENT_ADVERTISERS, values).all()
-        for start in range(0, len(every), _PAYERS):
-            some = list(every[start : start + _PAYERS])
-            connection.execute(_ADVERTISERS, {**values, "advertisers": some})
+        advertiser_ids = connection.scalars(_SELECT_RECENT_ADVERTISERS, parameters).all()
+        for start in range(0, len(advertiser_ids), _ADVERTISER_BATCH_SIZE):
+            batch = list(advertiser_ids[start : start + _ADVERTISER_BATCH_SIZE])
+            connection.execute(_INSERT_ADVERTISER_EVENTS, {**parameters, "advertisers": batch})
     return first

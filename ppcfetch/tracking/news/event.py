@@ -1,4 +1,11 @@
-"""An event as its readers get it."""
+"""`Event`: one item of news about a domain's ads, as pages, notifications and reports use it.
+
+`reading.selection` loads events for a viewer, `rows.ranking.merge` folds related events into one
+*row* (also an `Event`), and `selection.with_details` adds names, ad text and example ads.
+
+An *act* is a launch, stop or similar change in the number of ads (see `ppcfetch.activity`). A
+*move* is a change to a phrase or offer in the ads, such as a price cut (see `tracking.phrases`).
+"""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
@@ -17,7 +24,7 @@ from ppcfetch.verdicts import Verdict
 
 
 class BrandFinding(Protocol):
-    """What a brand alert says about one suspect."""
+    """A brand alert's entry about a suspect, which uses the brand's words."""
 
     @property
     def target(self) -> DomainName:
@@ -25,19 +32,19 @@ class BrandFinding(Protocol):
 
     @property
     def label(self) -> str:
-        """What people read as the suspect's name."""
+        """The suspect's display name."""
 
     @property
     def claim(self) -> str:
-        """What follows that name in a sentence."""
+        """The text after the name in a sentence, which says what the suspect does."""
 
     @property
     def quotation(self) -> str:
-        """The words of an ad, if the sentence ends with them."""
+        """The ad text that ends the sentence, if any."""
 
     @property
     def path(self) -> str:
-        """The page with the evidence."""
+        """The URL path of the page with the suspect's ads."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,94 +53,96 @@ class Event:
 
     kind: Kind
     domain: DomainName
-    """For a brand finding, the brand's."""
+    """For a brand finding, the domain of the brand."""
     day: date
     known_at: datetime
     id: int = 0
     position: int | None = None
+    """The serial number among all news; None for backfilled events."""
     fetch_id: int = 0
     advertiser_id: str | None = None
     ads: int = 0
     creative_ids: Sequence[str] = ()
     old_creative_id: str | None = None
     away_since: date | None = None
+    """When an advertiser or phrase was last shown before its absence, or a takedown began."""
     read_ads: int | None = None
     is_doubted: bool = False
     is_offer: bool = False
     verdict: Verdict | None = None
-    """Whose account the advertiser is for the viewer. None if an advertiser is itself followed."""
+    """Whose account the advertiser is, for the viewer. None if unknown or followed directly."""
     finding: BrandFinding | None = None
     parts: Sequence["Event"] = ()
-    """The events that `ranking.merge` has put together in this one."""
+    """The events that were folded into this row."""
 
     # Only `selection.with_details` fills in these:
     title: str = ""
-    """What people call the domain, or the advertiser in its place."""
+    """The display name of the domain, or of the advertiser that is followed in its place."""
     advertiser: str = ""
-    """What people call the advertiser."""
+    """The advertiser's display name."""
     shown: Sequence[StoredAd] = ()
     old: StoredAd | None = None
     """The ad with the headline from before a change."""
 
     concerns_client: bool = False
-    """Whether it is a warning or a stranger at a client of the viewer; see `with_clients`."""
+    """Whether this is a warning or an unreviewed advertiser at a client of the viewer."""
 
     move: Move | None = None
     is_owners: bool = True
-    """Whether the advertiser of a move advertised for the domain's owner on the move's day."""
+    """Whether the move or act came from an account advertising for the domain's owner."""
     # Only `selection.with_details` fills in these:
     phrase: str = ""
     old_phrase: str = ""
     variants: Sequence[str] = ()
     """The first phrases of the other `parts`."""
     former_topics: Sequence[int] = ()
-    """Those of its phrase under earlier rules."""
+    """The topic IDs that its phrases had under earlier versions of the phrase rules."""
     brand: str = ""
-    """What people call the business behind the domain."""
+    """The display name of the business behind the domain."""
     phrases: Sequence[Phrase] = ()
-    """Its phrase as it was read, and the old phrase if there is one."""
+    """The parsed phrase, followed by the old phrase if there is one."""
 
     steps: Sequence["Event"] = ()
-    """All moves of one offer in their order, if the event is one of them and tells all."""
+    """One offer's successive moves ($80, $60, $80), if this row represents them all."""
     has_rough_day: bool = False
     """Whether a price was restored at some time between two checks that were days apart."""
     unread: int = 0
-    """Further moves of the same summary that `biggest_moves` has only counted."""
+    """How many further moves of a summary row `biggest_moves` counted without loading them."""
 
     act: Act | None = None
     is_explained: bool = False
-    """Whether an advertiser or a phrase ended with a stop, or a message began with a launch."""
+    """Whether an act implies this event: an ending in a stop, or a new phrase in a launch."""
     # Only `selection.with_details` fills in these, for acts:
     shared_words: str = ""
     running_ads: int | None = None
-    """Of the domain, at its last check."""
+    """The domain's number of running ads at its last check."""
     resumed_on: date | None = None
     """The day on which a stop ended."""
 
     under: Sequence["Event"] = ()
-    """The offers and messages of a launch, or the endings of a stop, the biggest first."""
+    """The moves grouped under an act, such as a launch's new offers, the biggest first."""
     more_under: int = 0
-    """Further ones that were only counted."""
+    """How many more rows belong in `under`, but were not loaded."""
     net_reach_of_rest: float = 0
-    """The reach of the cuts among the `unread` moves, less that of the rises."""
+    """The ranking score (`rows.reach`) of the `unread` price cuts, minus that of the rises."""
     is_at_rival: bool = False
     """Whether the viewer follows the domain only as a rival; see `with_clients`."""
     is_known: bool = False
-    """Whether the viewer knows of the move or launch: from an earlier update, or as a client's."""
+    """Whether the viewer already knows of this, from earlier news or because a client did it."""
     opened: Sequence["Event"] = ()
-    """The first of the `parts` or of those `under` it. Only `with_details` fills in these."""
+    """The first events of `parts` or `under`, for the expanded row. Set by `with_details`."""
     message_quote: str = ""
-    """A new message with its ad's headline or opening. Only `with_details` fills this in."""
+    """A new phrase, quoted with its ad's headline or opening. Set by `with_details`."""
     is_only_listed: bool = False
-    """Whether the act leads another period than the one that is viewed; see `acts.lead_day`."""
+    """Whether the act may not open this period's report, as it belongs to another's."""
     later_ads: int = 0
-    """The ads that a stranger has started since the arrival, if they share the arrival's row."""
+    """In the row of a third-party advertiser's arrival, the number of ads that it started later."""
     payer: str = ""
-    """The name of an account that has made a move for the owner, if the owner has another name."""
+    """The name of the account that made a move for the owner, if it differs from the owner's."""
     is_past: bool = False
-    """Whether the row is told for a period that has ended, so that no sentence may say "now"."""
+    """Whether the row is shown for a period that has ended, so that no sentence may say "now"."""
     replaces_stop: bool = False
-    """Whether the row of a cutback also stands for the correction of a false stop."""
+    """Whether this cutback also corrects a stop that was reported wrongly."""
 
     @property
     def is_correction(self) -> bool:
@@ -144,11 +153,11 @@ class Event:
     @property
     def first_day(self) -> date:
         """The day of the earliest event in a folded row."""
-        return min(one.day for one in (*self.members, *self.under))
+        return min(event.day for event in (*self.members, *self.under))
 
     @property
     def members(self) -> list["Event"]:
-        """The stored events that a row's own sentence tells: all steps of all wordings."""
+        """The stored events that the row's sentence covers: all `steps` of all `parts`."""
         return [step for part in self.parts or (self,) for step in part.steps or (part,)]
 
     @property
@@ -158,7 +167,7 @@ class Event:
 
     @property
     def is_restoration(self) -> bool:
-        """Whether it is the end of a temporary cut."""
+        """Whether it is the end of a temporary price cut."""
         return self.move is not None and self.move.kind is MoveKind.PRICE_RESTORED
 
     @property
@@ -168,31 +177,31 @@ class Event:
 
     @property
     def has_current_ad(self) -> bool:
-        """Whether the ad of its last step would show what its words are about."""
+        """Whether the latest step's ad still shows the offer: it has not ended or been undone."""
         return not (self.steps and (self.latest.is_restoration or self.latest.away_since))
 
     @property
     def row(self) -> NewsKind:
-        """How its kind is ranked and told."""
+        """The entry of `NEWS` for this kind of event: its weight, label and sentence template."""
         return NEWS[self.move.kind if self.move else self.kind]
 
     @property
     def latest(self) -> "Event":
-        """The last step of its story, or else the event itself."""
+        """The last of `steps`, or the event itself if there are none."""
         return self.steps[-1] if self.steps else self
 
     @property
     def count(self) -> int:
-        """How many events it stands for."""
-        return sum(1 + one.unread for one in self.parts or (self,))
+        """The number of events that this row represents."""
+        return sum(1 + part.unread for part in self.parts or (self,))
 
     @property
     def new_ads(self) -> int:
         """How many new ads it reports. Summed over any events, no ad counts twice."""
-        return sum(one.ads for one in self.parts or (self,) if one.kind is Kind.NEW_ADS)
+        return sum(part.ads for part in self.parts or (self,) if part.kind is Kind.NEW_ADS)
 
     @property
     def ad_keys(self) -> Iterator[tuple[str, str]]:
-        """The IDs of advertiser and creative of each ad that it names."""
-        for one in self.parts or (self,):
-            yield from ((one.advertiser_id or "", creative) for creative in one.creative_ids)
+        """The (advertiser ID, creative ID) of each ad that the row names."""
+        for part in self.parts or (self,):
+            yield from ((part.advertiser_id or "", creative) for creative in part.creative_ids)

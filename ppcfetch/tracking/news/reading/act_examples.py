@@ -1,4 +1,4 @@
-"""What a launch shows of its ads: a few that differ, and the words that most of them share."""
+"""Summarise a launch of ads for the news: a few distinct examples, and the text most ads share."""
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
@@ -9,31 +9,35 @@ from ppcfetch.catalogue.wordings import fold_ads
 from ppcfetch.tracking.phrases.splitting import split_ad
 from ppcfetch.words import plain
 
-_EXAMPLES = 3
-_FEWEST_WORDS, _MOST_WORDS = 2, 20
-"""Of a part of a phrase, and of a phrase whose parts are compared."""
+_MAX_EXAMPLES = 3
+_MIN_WORDS, _MAX_WORDS = 2, 20
+"""The minimum length of an excerpt, and how far into a phrase excerpts are taken."""
 
 
 def distinct_ads(ads: Sequence[StoredAd]) -> Sequence[StoredAd]:
     """Return up to three ads whose words or pictures differ, the most common first."""
-    visible = fold_ads(one for one in ads if one.content.picture or one.content.wording)
-    return [same.face for same in sorted(visible, key=lambda same: -len(same.ads))[:_EXAMPLES]]
+    groups = fold_ads(ad for ad in ads if ad.content.picture or ad.content.wording)
+    return [
+        group.face for group in sorted(groups, key=lambda group: -len(group.ads))[:_MAX_EXAMPLES]
+    ]
 
 
 def shared_words(ads: Sequence[StoredAd], brand: str, share: float) -> str:
-    """Return the longest words in a row that more than half of a launch's ads have, or nothing.
+    """Return the longest run of words that over half of a launch's ads have, or "".
 
-    `ads` are a sample of one account, which has this `share` of the launch.
-    Headlines come before descriptions, and the brand's own name says nothing. A part of a phrase
-    is marked as such: "Winter Sale: Sofas" and "Winter Sale: Beds" share "Winter Sale…".
+    `ads` is a sample from one advertiser, which has the fraction `share` of the launch. Headlines
+    are preferred to descriptions, and the brand's name alone does not count. An ellipsis marks an
+    excerpt: "Winter Sale: Sofas" and "Winter Sale: Beds" share "Winter Sale…".
     """
-    said = [one.content.words for one in ads]
-    headlines = [split_ad(one.headline, None, (), is_exact=True) for one in said]
-    descriptions = [split_ad(None, one.description, (), is_exact=True) for one in said]
-    name = brand.casefold().split()
-    for texts in (headlines, descriptions):
+    ad_texts = [ad.content.words for ad in ads]
+    headlines = [split_ad(text.headline, None, (), is_exact=True) for text in ad_texts]
+    descriptions = [split_ad(None, text.description, (), is_exact=True) for text in ad_texts]
+    brand_words = brand.casefold().split()
+    for phrases_by_ad in (headlines, descriptions):
         counts = Counter(
-            run for own in texts for run in {run for one in own for run in _runs(one.text, name)}
+            run
+            for phrases in phrases_by_ad
+            for run in {run for phrase in phrases for run in _excerpts(phrase.text, brand_words)}
         )
         repeated = (run for run, count in counts.items() if count > 1)
         if shared := [run for run in repeated if 2 * share * counts[run] > len(ads)]:
@@ -41,16 +45,17 @@ def shared_words(ads: Sequence[StoredAd], brand: str, share: float) -> str:
     return ""
 
 
-def _runs(phrase: str, name: Sequence[str]) -> Iterator[str]:
-    """Yield a phrase, and each of its parts that has two longer words beside the brand's name."""
+def _excerpts(phrase: str, brand_words: Sequence[str]) -> Iterator[str]:
+    """Yield a phrase, and each excerpt with two non-brand words of three or more characters."""
     words = phrase.split()
-    is_own = [word.casefold().strip(".,:®™") not in name for word in words]
-    if any(is_own):
+    is_non_brand = [word.casefold().strip(".,:®™") not in brand_words for word in words]
+    if any(is_non_brand):
         yield phrase
-    is_telling = [
-        own and len(word) > _FEWEST_WORDS for word, own in zip(words, is_own, strict=True)
+    is_significant = [
+        non_brand and len(word) > _MIN_WORDS
+        for word, non_brand in zip(words, is_non_brand, strict=True)
     ]
-    for start, end in combinations(range(min(len(words), _MOST_WORDS) + 1), 2):
-        if end - start < len(words) and sum(is_telling[start:end]) >= _FEWEST_WORDS:
-            part = " ".join(words[start:end]).rstrip(",:;")
-            yield "…" * (start > 0) + part + "…" * (end < len(words))
+    for start, end in combinations(range(min(len(words), _MAX_WORDS) + 1), 2):
+        if end - start < len(words) and sum(is_significant[start:end]) >= _MIN_WORDS:
+            excerpt = " ".join(words[start:end]).rstrip(",:;")
+            yield "…" * (start > 0) + excerpt + "…" * (end < len(words))

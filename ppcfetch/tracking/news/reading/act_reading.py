@@ -1,4 +1,10 @@
-"""What reading adds to stored acts: whose they are, what a stop explains, and what came after."""
+"""Add the facts about acts that depend on the viewer or on later checks, as `selection` reads.
+
+An act is a launch, stop or similar change in the number of a domain's ads (see
+`ppcfetch.activity`). Whether it is the domain owner's depends on the viewer's verdicts on the
+advertisers. An act can also *explain* other events, which then need no news row of their own: when
+all ads stop, every offer ends too.
+"""
 
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
@@ -19,11 +25,12 @@ from ppcfetch.tracking.news.rows.act_rows import is_of_others
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.store import read_given_verdicts
 
-_ENDINGS = frozenset({Kind.ADVERTISER_QUIET, Kind.WORDING_ENDED})
-_OF_ANYBODY = frozenset({Kind.ADS_STOPPED, Kind.ADS_RESUMED})
-"""These say whether the archive shows any ad at all, whoever pays."""
+_ENDING_KINDS = frozenset({Kind.ADVERTISER_QUIET, Kind.WORDING_ENDED})
+_DOMAIN_WIDE_KINDS = frozenset({Kind.ADS_STOPPED, Kind.ADS_RESUMED})
+"""These acts say whether the domain has any ads at all, whoever the advertiser is."""
 
-_STOPS = planned_once(f"""
+# One row per stored stop, plus a row without a day for each domain whose last ads ended recently.
+_SELECT_STOPS = planned_once(f"""
 SELECT domain, day, is_news FROM events
 WHERE domain = ANY(CAST(:domains AS text[])) AND kind = '{Kind.ADS_STOPPED}' AND NOT is_withdrawn
 UNION ALL
@@ -32,7 +39,8 @@ WHERE domain = ANY(CAST(:domains AS text[])) AND running_ads = 0
     AND checked_on - last_shown_on <= {STALL}
 """)
 
-_SINCE = planned_once(f"""
+# One row per domain: its running ads, and the days on which its ads returned after a gap.
+_SELECT_STATUS = planned_once(f"""
 SELECT domain, running_ads, ARRAY(
     SELECT day FROM events
     WHERE domain = domain_activity.domain AND kind = '{Kind.ADS_RESUMED}' AND NOT is_withdrawn
@@ -43,69 +51,77 @@ FROM domain_activity WHERE domain = ANY(CAST(:domains AS text[]))
 
 
 def with_payers(connection: Connection, events: list[Event], viewer: int | None) -> list[Event]:
-    """Return the events, where an act that is not the owner's to a viewer has its main payer."""
-    acts = [(one.id, one.domain.name, one.act) for one in events if one.act]
+    """Attribute each act that is mostly not the owner's to its largest third-party advertiser."""
+    acts = [(event.id, event.domain.name, event.act) for event in events if event.act]
     if not acts:
         return events
     keys = {(domain, share.advertiser_id) for _id, domain, act in acts for share in act.shares}
     verdicts = defaultdict[str, dict[str, Verdict | None]](dict)
     for (domain, advertiser), verdict in read_given_verdicts(connection, keys, viewer).items():
         verdicts[domain][advertiser] = verdict
-    payers = {key: other_payer(act.shares, verdicts[domain]) for key, domain, act in acts}
+    third_parties = {
+        event_id: other_payer(act.shares, verdicts[domain]) for event_id, domain, act in acts
+    }
 
-    def paid_by(event: Event, payer: str) -> Event:
+    def attribute_to(event: Event, account: str) -> Event:
         return replace(
             event,
             is_owners=False,
-            advertiser_id=payer,
-            verdict=verdicts[event.domain.name].get(payer),
-            creative_ids=event.creative_ids if event.advertiser_id == payer else (),
+            advertiser_id=account,
+            verdict=verdicts[event.domain.name].get(account),
+            creative_ids=event.creative_ids if event.advertiser_id == account else (),
         )
 
-    return [paid_by(one, payer) if (payer := payers.get(one.id)) else one for one in events]
+    return [
+        attribute_to(event, account) if (account := third_parties.get(event.id)) else event
+        for event in events
+    ]
 
 
 def without_payers(events: Iterable[Event]) -> list[Event]:
-    """Return the events as earlier links had them: no launch or cutback of others, and no payer."""
+    """Drop third parties' acts, as report links of earlier releases did.
+
+    Stops and returns stay, but lose their advertiser and example ads.
+    """
     return [
-        replace(one, advertiser_id=None, creative_ids=()) if is_of_others(one) else one
-        for one in events
-        if not is_of_others(one) or one.kind in _OF_ANYBODY
+        replace(event, advertiser_id=None, creative_ids=()) if is_of_others(event) else event
+        for event in events
+        if not is_of_others(event) or event.kind in _DOMAIN_WIDE_KINDS
     ]
 
 
 def read_stop_days(connection: Connection, domains: Sequence[str]) -> list[tuple[str, date, bool]]:
-    """Return the domain and the last day of each stop, and whether that stop was news.
+    """Return (domain, last day with ads, whether it was reported as news) for each stop.
 
-    An offer ends after one week and a stop takes two, so stops that are still awaited count too.
+    Unconfirmed stops are included, since confirming takes two weeks and an offer ends after one.
     """
-    stops = connection.execute(_STOPS, {"domains": domains}).all()
-    silent = [domain for domain, day, _is_news in stops if day is None]
-    awaited = (
+    stops = connection.execute(_SELECT_STOPS, {"domains": domains}).all()
+    idle = [domain for domain, day, _is_news in stops if day is None]
+    unconfirmed = (
         (domain, last, False)
-        for domain, one in (read_activity(connection, silent) if silent else {}).items()
-        if (last := one.last_shown_on) and (one.running_on(last - LAG) or 0) >= FEW_ADS
+        for domain, activity in (read_activity(connection, idle) if idle else {}).items()
+        if (last := activity.last_shown_on) and (activity.running_on(last - LAG) or 0) >= FEW_ADS
     )
-    return [*((domain, day, is_news) for domain, day, is_news in stops if day), *awaited]
+    return [*((domain, day, is_news) for domain, day, is_news in stops if day), *unconfirmed]
 
 
 def with_running_ads(connection: Connection, events: list[Event]) -> list[Event]:
-    """Return the events, where an account that has gone quiet has its domain's running ads."""
-    domains = list({one.domain.name for one in events if one.kind is Kind.ADVERTISER_QUIET})
+    """Set the domain's `running_ads` on each event about an advertiser that has gone quiet."""
+    domains = list({event.domain.name for event in events if event.kind is Kind.ADVERTISER_QUIET})
     if not domains:
         return events
-    running = {row[0]: row[1] for row in connection.execute(_SINCE, {"domains": domains})}
+    running = {row[0]: row[1] for row in connection.execute(_SELECT_STATUS, {"domains": domains})}
     return [
-        replace(one, running_ads=running.get(one.domain.name))
-        if one.kind is Kind.ADVERTISER_QUIET and not one.domain.advertiser_id
-        else one
-        for one in events
+        replace(event, running_ads=running.get(event.domain.name))
+        if event.kind is Kind.ADVERTISER_QUIET and not event.domain.advertiser_id
+        else event
+        for event in events
     ]
 
 
 def with_explained_endings(connection: Connection, events: list[Event]) -> list[Event]:
-    """Return the events, with the advertisers and phrases marked that ended with a stop."""
-    domains = list({one.domain.name for one in events if one.kind in _ENDINGS})
+    """Set `is_explained` where an advertiser or a phrase ended because all ads stopped."""
+    domains = list({event.domain.name for event in events if event.kind in _ENDING_KINDS})
     stops = defaultdict[str, list[tuple[date, bool]]](list)
     for domain, day, is_news in read_stop_days(connection, domains) if domains else ():
         stops[domain].append((day, is_news))
@@ -113,57 +129,62 @@ def with_explained_endings(connection: Connection, events: list[Event]) -> list[
         return events
 
     def is_explained(event: Event) -> bool:
-        last = event.away_since if event.kind in _ENDINGS else None
-        # Nobody has heard of a stop that an upgrade found, so Gone quiet must still tell it.
-        needs_told_stop = event.kind is Kind.ADVERTISER_QUIET and event.position is not None
-        return last is not None and any(
-            day - LAG <= last <= day and (is_news or not needs_told_stop)
+        last_shown = event.away_since if event.kind in _ENDING_KINDS else None
+        # A stop found during an upgrade was never reported, so it must not hide "Gone quiet" news.
+        needs_reported_stop = event.kind is Kind.ADVERTISER_QUIET and event.position is not None
+        return last_shown is not None and any(
+            day - LAG <= last_shown <= day and (is_news or not needs_reported_stop)
             for day, is_news in stops[event.domain.name]
         )
 
-    return [replace(one, is_explained=True) if is_explained(one) else one for one in events]
+    return [replace(event, is_explained=True) if is_explained(event) else event for event in events]
 
 
 def with_explained_messages(connection: Connection, events: list[Event]) -> list[Event]:
-    """Return the events, with those new messages marked that an awaited launch will quote."""
-    messages = [
-        one
-        for one in events
-        if one.move and one.move.kind is MoveKind.NEW_PHRASE and one.ads >= MANY_ADS
-        if one.move.share >= 1 - 1 / LAUNCH_GROWTH
+    """Set `is_explained` on new phrases that a launch will quote once it is confirmed."""
+    # Only a phrase that is in enough ads to make a launch by itself qualifies.
+    candidates = [
+        event
+        for event in events
+        if event.move and event.move.kind is MoveKind.NEW_PHRASE and event.ads >= MANY_ADS
+        if event.move.share >= 1 - 1 / LAUNCH_GROWTH
     ]
-    if not messages:
+    if not candidates:
         return events
-    counted = read_activity(connection, {one.domain for one in messages})
-    awaiting = {
-        one.id
-        for one in messages
-        if (own := counted.get(one.domain.name)) and own.may_be_launching(one.day)
+    activities = read_activity(connection, {event.domain for event in candidates})
+    explained = {
+        event.id
+        for event in candidates
+        if (activity := activities.get(event.domain.name)) and activity.may_be_launching(event.day)
     }
-    return [replace(one, is_explained=True) if one.id in awaiting else one for one in events]
+    return [
+        replace(event, is_explained=True) if event.id in explained else event for event in events
+    ]
 
 
 def with_act_details(connection: Connection, events: Sequence[Event]) -> list[Event]:
-    """Return events that have their stored ads, with all that the sentence of an act needs."""
-    domains = list({one.domain.name for one in events if one.act})
-    rows = connection.execute(_SINCE, {"domains": domains}) if domains else ()
-    since = {domain: (running_ads, returns) for domain, running_ads, returns in rows}
+    """Add what the sentence about each act needs. The events' `shown` ads must be loaded."""
+    domains = list({event.domain.name for event in events if event.act})
+    rows = connection.execute(_SELECT_STATUS, {"domains": domains}) if domains else ()
+    status_by_domain = {
+        domain: (running_ads, return_days) for domain, running_ads, return_days in rows
+    }
 
-    def detailed(event: Event) -> Event:
-        running_ads, returns = since.get(event.domain.name, (None, ()))
-        later = (day for day in returns if day > event.day)
+    def add_details(event: Event) -> Event:
+        running_ads, return_days = status_by_domain.get(event.domain.name, (None, ()))
+        later_returns = (day for day in return_days if day > event.day)
         return replace(
             event,
             shown=distinct_ads(event.shown),
-            shared_words=shared_words(event.shown, event.brand, _sampled_share(event)),
+            shared_words=shared_words(event.shown, event.brand, _sampled_fraction(event)),
             running_ads=running_ads,
-            resumed_on=next(later, None) if event.kind is Kind.ADS_STOPPED else None,
+            resumed_on=next(later_returns, None) if event.kind is Kind.ADS_STOPPED else None,
         )
 
-    return [detailed(one) if one.act else one for one in events]
+    return [add_details(event) if event.act else event for event in events]
 
 
-def _sampled_share(event: Event) -> float:
-    """Return the share of an act's ads that belongs to the account of its examples."""
-    ads = {one.advertiser_id: one.ads for one in event.act.shares} if event.act else {}
+def _sampled_fraction(event: Event) -> float:
+    """Return the fraction of an act's ads that belongs to the advertiser of its example ads."""
+    ads = {share.advertiser_id: share.ads for share in event.act.shares} if event.act else {}
     return ads.get(event.advertiser_id or "", 0) / max(sum(ads.values()), 1)

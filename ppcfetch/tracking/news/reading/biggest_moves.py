@@ -1,7 +1,9 @@
-"""Read only the moves that a page can show, and count the others.
+"""Load only each domain's most important moves, and count the others, for lists and reports.
 
-A retailer makes thousands of moves in a month. SQL groups those that may share a row, and returns
-each domain's groups of most reach. `ranking.merge` then makes the rows and puts them in order.
+A *move* is a change to a phrase or offer in ads, such as a price cut; a retailer makes thousands a
+month. Its *reach* is its size times the fraction of ads affected. SQL groups the moves that may
+share a news row, and returns the groups of most reach. `ranking.merge` then builds and ranks the
+rows. Moves that came with an *act* (a launch, stop or the like) are grouped under that act.
 """
 
 from collections import Counter
@@ -34,37 +36,38 @@ from ppcfetch.tracking.phrases.moves import (
 )
 from ppcfetch.verdicts.accounts import read_verdicts_and_owners
 
-# An end is stored under the day on which it became known, and belongs to the day last shown.
-_IN_PERIOD = f"""
+# An ending is stored under the day it became known, but belongs to `away_since`, its last showing.
+_IN_PERIOD_SQL = f"""
 domain = name AND move IS NOT NULL AND day BETWEEN first_day AND CAST(:last AS date) + {ACTIVE.days}
     AND coalesce(away_since, day) BETWEEN first_day AND :last
     AND NOT is_superseded AND NOT is_withdrawn
 """
 
-_PAYERS = text(f"""
+# One row per domain and advertiser with moves in the period, with the days of those moves.
+_SELECT_ADVERTISERS = text(f"""
 SELECT name, advertiser_id, days
 FROM unnest(CAST(:domains AS text[]), CAST(:first_days AS date[])) AS asked (name, first_day)
 CROSS JOIN LATERAL (
     SELECT advertiser_id, array_agg(DISTINCT coalesce(away_since, day)) AS days FROM events
-    WHERE {_IN_PERIOD} GROUP BY advertiser_id
+    WHERE {_IN_PERIOD_SQL} GROUP BY advertiser_id
 ) paying
 WHERE advertiser_id IS NOT NULL
 """)
 
-_EVERY = text(f"""
+_SELECT_ALL_MOVE_IDS = text(f"""
 SELECT id
 FROM unnest(CAST(:domains AS text[]), CAST(:first_days AS date[])) AS asked (name, first_day)
-JOIN events ON {_IN_PERIOD}
+JOIN events ON {_IN_PERIOD_SQL}
 """)
 
-# For each domain:
+# One row per story to load, with its event `ids`, plus rows without `ids` that count the others.
 # `moves` unpacks the owner's moves of the period.
 # `measured` adds each move's reach, and the launch or stop in whose days it falls.
 # `grouped` sums the reach of the same move in all wordings, such as one cut in 42 towns.
 # `steps` and `stories` join the moves of the same wordings, such as that cut and its end.
 # `placed` gives each story a section (a row of its own, under an act, among the many price
 # changes of a product feed, or minor), and marks the first of each section. The rest is counted.
-_BIGGEST = text(f"""
+_SELECT_BIGGEST_MOVES = text(f"""
 SELECT name AS domain, chosen.*
 FROM unnest(
     CAST(:domains AS text[]), CAST(:first_days AS date[]), CAST(:owners AS text[]),
@@ -85,7 +88,7 @@ CROSS JOIN LATERAL (
                 CAST(move -> 'share' AS float),
                 CASE WHEN read_ads > 0 THEN least(1, CAST(ads AS float) / read_ads) ELSE 0 END
             ) END AS share
-        FROM events WHERE {_IN_PERIOD} AND advertiser_id = ANY(owners) IS NOT false OFFSET 0
+        FROM events WHERE {_IN_PERIOD_SQL} AND advertiser_id = ANY(owners) IS NOT false OFFSET 0
     ), measured AS (
         SELECT id, day, ads, is_doubted, away_since, kind, wording, old_topic, is_lower,
             kind = ANY(CAST(:major AS text[])) AS is_major,
@@ -162,9 +165,9 @@ CROSS JOIN LATERAL (
 @dataclass(frozen=True, slots=True)
 class _BiggestMoves:
     events: list[Event]
-    """The moves, and the events that they were read `beside`. In no order, and not merged yet."""
+    """The loaded moves and the events passed as `beside`, unordered and not yet merged."""
     further: Counter[tuple[str, str]] = field(default_factory=Counter)
-    """How many groups were not read, by domain and kind. Each would be a row, and no minor one."""
+    """How many non-minor news rows were not loaded, by (domain, kind of move)."""
     changed: frozenset[str] = frozenset()
     """The domains that have made any move, if only a minor one."""
 
@@ -181,72 +184,87 @@ def read_biggest_moves(  # noqa: PLR0913 - its released arguments stay
     beside: Sequence[Event] = (),
     of_any_reach: bool = False,
 ) -> _BiggestMoves:
-    """Return the owner's moves for the first rows of each domain, unconfirmed ones last.
+    """Return the domain owners' biggest moves from `first_days` to `last_day`, confirmed first.
 
-    Moves that stand under a launch or a stop among the events `beside` take no place.
-    Endings that a stop of all ads explains count only `with_explained`.
-    `of_any_reach` leaves out only prices that moved little. With `in_all`, no move is left out.
+    - `of_each`: for how many news rows per domain to load moves.
+    - `in_all`: if non-zero, load every move instead.
+    - `with_explained`: include offers that ended only because all ads stopped.
+    - `beside`: events already loaded. Moves under their acts do not count towards `of_each`.
+    - `of_any_reach`: include moves of little reach too, except small price changes.
     """
     names = list(map(str, first_days))
     values = {"domains": names, "first_days": list(first_days.values()), "last": last_day}
-    payers = connection.execute(_PAYERS, values).all() if first_days else ()
-    if in_all or not payers:
-        ids = connection.scalars(_EVERY, values).all() if payers else ()
+    advertisers = connection.execute(_SELECT_ADVERTISERS, values).all() if first_days else ()
+    if in_all or not advertisers:
+        ids = connection.scalars(_SELECT_ALL_MOVE_IDS, values).all() if advertisers else ()
         return _BiggestMoves([*beside, *read_events_by_id(connection, ids, viewer)])
-    owners = _read_owners(connection, names, payers, viewer)
-    values |= {"owners": owners, "of_each": of_each, "of_feed": MANY, **_kinds()}
+    owners = _read_owner_accounts(connection, names, advertisers, viewer)
+    values |= {"owners": owners, "of_each": of_each, "of_feed": MANY, **_kind_parameters()}
     values["of_any_reach"] = of_any_reach
-    values["windows"] = _read_windows(connection, names, beside, with_explained=with_explained)
-    found = connection.execute(_BIGGEST, values).all()
-    moves = read_events_by_id(connection, [one for row in found for one in row.ids or ()], viewer)
-    events = {one.id: one for one in moves}
-    in_feeds = (events[one] for row in found if row.section == "feed" for one in row.ids or ())
-    changes = biggest_first(one for one in in_feeds if one.move and one.move.changes_price)
-    examples = {one.domain.name: one.id for one in reversed(changes)}
+    values["windows"] = _read_act_windows(connection, names, beside, with_explained=with_explained)
+    rows = connection.execute(_SELECT_BIGGEST_MOVES, values).all()
+    moves = read_events_by_id(
+        connection, [event_id for row in rows for event_id in row.ids or ()], viewer
+    )
+    events = {event.id: event for event in moves}
+    # A product feed's many price changes become one row. Its biggest change is the example, and
+    # carries the totals of the changes that were not loaded.
+    feed_moves = (
+        events[event_id] for row in rows if row.section == "feed" for event_id in row.ids or ()
+    )
+    changes = biggest_first(
+        event for event in feed_moves if event.move and event.move.changes_price
+    )
+    example_ids = {event.domain.name: event.id for event in reversed(changes)}
     further, under = Counter[tuple[str, str]](), Counter[int]()
-    for row in (row for row in found if not row.ids):
+    for row in (row for row in rows if not row.ids):
         if row.section == "feed":
-            one = events[examples[row.domain]]
-            unread, fall = one.unread + row.changes, one.net_reach_of_rest + row.fall
-            events[one.id] = replace(one, unread=unread, net_reach_of_rest=fall)
+            example = events[example_ids[row.domain]]
+            unread, fall = example.unread + row.changes, example.net_reach_of_rest + row.fall
+            events[example.id] = replace(example, unread=unread, net_reach_of_rest=fall)
         elif row.section == "under":
             under[row.act_id] += row.stories
         else:
             further[row.domain, row.kind] += row.stories
-    others = (replace(one, more_under=under[one.id]) if under[one.id] else one for one in beside)
-    return _BiggestMoves([*others, *events.values()], further, frozenset(row[0] for row in payers))
+    others = (
+        replace(event, more_under=under[event.id]) if under[event.id] else event for event in beside
+    )
+    return _BiggestMoves(
+        [*others, *events.values()], further, frozenset(row[0] for row in advertisers)
+    )
 
 
-def _read_owners(
+def _read_owner_accounts(
     connection: Connection,
     domains: Sequence[str],
-    payers: Sequence[Sequence[Any]],
+    advertisers: Sequence[Sequence[Any]],
     viewer: int | None,
 ) -> list[str]:
-    """Return for each domain the accounts whose moves are shown, with spaces between their IDs."""
-    days = {(domain, payer): moved for domain, payer, moved in payers if payer != domain}
+    """Return, per domain, the space-separated IDs of the accounts that advertise for its owner."""
+    days = {(domain, account): dates for domain, account, dates in advertisers if account != domain}
     verdicts, _main = read_verdicts_and_owners(connection, days, viewer)
-    moves = [(key, day) for key, moved in days.items() for day in moved]
-    owners = {domain: domain for domain in domains}  # A followed advertiser is its own payer.
-    for domain, payer in read_payers_of_moves(connection, moves, verdicts, viewer):
-        owners[domain] += f" {payer}"
+    moves = [(key, day) for key, dates in days.items() for day in dates]
+    # An advertiser that is followed directly has its ID in `domain`, and is its own owner.
+    owners = {domain: domain for domain in domains}
+    for domain, account in read_payers_of_moves(connection, moves, verdicts, viewer):
+        owners[domain] += f" {account}"
     return list(owners.values())
 
 
-def _read_windows(
+def _read_act_windows(
     connection: Connection, domains: Sequence[str], acts: Iterable[Event], *, with_explained: bool
 ) -> list[str]:
-    """Return the windows of each domain as JSON. One without an act only hides endings."""
+    """Return each domain's `ActWindow`s as JSON. Act ID 0 hides endings that a stop explains."""
     windows: dict[str, list[ActWindow]] = {name: [] for name in domains}
     for act in acts:
-        if act.domain.name in windows and (days := window_of(act)):
-            windows[act.domain.name].append(days)
+        if act.domain.name in windows and (window := window_of(act)):
+            windows[act.domain.name].append(window)
     for name, day, _is_news in () if with_explained else read_stop_days(connection, domains):
         windows[name].append(ActWindow(0, day - LAG, day, of_endings=True))
-    return [msgspec.json.encode(own).decode() for own in windows.values()]
+    return [msgspec.json.encode(domain_windows).decode() for domain_windows in windows.values()]
 
 
-def _kinds() -> Mapping[str, object]:
+def _kind_parameters() -> Mapping[str, object]:
     return {
         "sizes": msgspec.json.encode({kind: NEWS[kind].size for kind in MoveKind}).decode(),
         "major": [kind.value for kind in MoveKind if NEWS[kind].weight < Weight.OTHER],

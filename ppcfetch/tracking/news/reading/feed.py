@@ -1,4 +1,7 @@
-"""Events as entries of a feed. Readers show an entry only once, so no event joins one later."""
+"""Group events into the entries and pages of a news feed.
+
+Feed readers show an entry only once, so an event never joins an existing entry.
+"""
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
@@ -11,11 +14,11 @@ from ppcfetch.tracking.news.reading.selection import with_details
 from ppcfetch.tracking.news.rows.ranking import Weight, group, is_warning, merge, rank, weigh
 
 MOST = 50
-"""Entries on a page of a feed."""
-_LINES = 20
-"""Events that an entry names."""
+"""The number of entries on a page of a feed."""
+_MAX_ROWS = 20
+"""The maximum number of news rows in an entry."""
 
-_ADDRESSES_UNTIL = text("""
+_SELECT_URL_ID_CUTOFF = text("""
 SELECT CAST(value AS timestamptz) FROM facts WHERE name = 'feed addresses until'
 """)
 
@@ -25,14 +28,14 @@ class FeedEntry:
     """What became known of one domain at one moment."""
 
     events: Sequence[Event]
-    """Merged, and with their details."""
+    """The news rows: merged events with their details."""
     more: int
-    """How many events it does not name."""
+    """How many further events did not fit."""
 
 
 @dataclass(frozen=True, slots=True)
 class FeedPage:
-    """Some entries of a feed."""
+    """One page of a feed."""
 
     entries: Sequence[FeedEntry]
     rest: Sequence[Event]
@@ -41,36 +44,39 @@ class FeedPage:
 
 def into_entries(events: Iterable[Event]) -> list[list[Event]]:
     """Return the ranked events of each entry: the urgent entries first, then the latest."""
-    told = rank(one for one in events if not one.is_explained)
-    entries = group(told, lambda one: (one.domain.name, one.fetch_id, one.known_at))
-    latest_first = sorted(entries.values(), key=lambda own: own[0].known_at, reverse=True)
+    ranked = rank(event for event in events if not event.is_explained)
+    entries = group(ranked, lambda event: (event.domain.name, event.fetch_id, event.known_at))
+    latest_first = sorted(entries.values(), key=lambda entry: entry[0].known_at, reverse=True)
 
     def urgency(event: Event) -> tuple[bool, Weight]:
         is_urgent = event.concerns_client or is_warning(event)
         return not event.concerns_client, weigh(event) if is_urgent else Weight.ROUTINE
 
-    return sorted(latest_first, key=lambda own: urgency(own[0]))
+    return sorted(latest_first, key=lambda entry: urgency(entry[0]))
 
 
 def read_feed_page(
     connection: Connection, events: Iterable[Event], page: int = 1, *, ads: int = 1
 ) -> FeedPage:
-    """Return a page of the feed of some events, each with at most this many of its ads."""
-    every = into_entries(events)
-    merged = [merge(own) for own in every[(page - 1) * MOST : page * MOST]]
-    detailed = iter(with_details(connection, [one for own in merged for one in own[:_LINES]], ads))
+    """Return one page of the events' feed, with up to `ads` example ads per row."""
+    entries = into_entries(events)
+    merged = [merge(entry) for entry in entries[(page - 1) * MOST : page * MOST]]
+    detailed = iter(
+        with_details(connection, [row for entry in merged for row in entry[:_MAX_ROWS]], ads)
+    )
     return FeedPage(
         entries=[
             FeedEntry(
-                [next(detailed) for _ in own[:_LINES]], sum(one.count for one in own[_LINES:])
+                [next(detailed) for _ in entry[:_MAX_ROWS]],
+                sum(row.count for row in entry[_MAX_ROWS:]),
             )
-            for own in merged
+            for entry in merged
         ],
-        rest=[event for own in every[page * MOST :] for event in own],
+        rest=[event for entry in entries[page * MOST :] for event in entry],
     )
 
 
 def read_addresses_until(connection: Connection) -> datetime | None:
-    """Return the time of the last entry that a release up to 0.3 sent with its address as ID."""
-    until: datetime | None = connection.scalar(_ADDRESSES_UNTIL)
+    """Return the time of the last entry that a release up to 0.3 sent with its URL as ID."""
+    until: datetime | None = connection.scalar(_SELECT_URL_ID_CUTOFF)
     return until

@@ -1,9 +1,11 @@
-"""An act that several checks find is one update, however many notifications lie between them.
+"""Avoid announcing one change twice when it is discovered bit by bit. Used by `ranked_news`.
 
-A cut that reaches two more towns each day is an update on the day on which it has enough reach.
-Its later towns are minor changes. So is a launch of ads whose offer, payer, return or format
-was an update already, and an act that is found long after it could have been,
-such as an old stop at a first check.
+An *update* is news important enough to announce. A price cut that spreads to the ads of two more
+towns each day is an update once: when its *reach* (size times fraction of ads) is large enough. The
+later towns are marked `is_known`, which demotes them to minor changes.
+
+Also demoted are a launch whose offer, advertiser, return or format was already an update, and an
+act (a launch, stop or the like) that is detected very late, such as an old stop at a first check.
 """
 
 from collections import defaultdict
@@ -25,7 +27,10 @@ from ppcfetch.tracking.news.rows.reach import reach_of
 from ppcfetch.tracking.news.rows.stories import number_changes
 from ppcfetch.tracking.phrases.moves import LEAST_REACH
 
-_EARLIER = planned_once(f"""
+# The already reported events that the new events may continue. The branches find the same change of
+# amounts; an offer in over half as many ads as a launch; and an arrival, return or new format of
+# that size.
+_SELECT_EARLIER_IDS = planned_once(f"""
 SELECT DISTINCT earlier.id FROM events new
 CROSS JOIN LATERAL (
     SELECT id, position, is_withdrawn FROM events
@@ -56,50 +61,63 @@ def with_follow_ups(
     *,
     adapt: Callable[[Sequence[Event]], Sequence[Event]] = list,
 ) -> list[Event]:
-    """Return the news after a position, with the events marked that continue an earlier update.
+    """Return the events, with `is_known` set on those that continue an earlier update.
 
-    Earlier wordings of a change are added if the change only now has enough reach.
-    `adapt` marks earlier events as a client's or a rival's, to tell which ones were updates.
+    `after` is the position (serial number) of the last news already reported. If a change only now
+    has enough reach, its earlier events are added to the result. `adapt` marks earlier events as a
+    client's or a rival's, which affects whether they were updates.
     """
-    events = [replace(one, is_known=True) if _is_outdated(one) else one for one in events]
-    ids = [one.id for one in events if one.kind is Kind.WORDING_CHANGED or _is_launch(one)]
-    found = (
-        connection.scalars(_EARLIER, {"ids": ids, "after": after}).all() if ids and after else ()
+    events = [replace(event, is_known=True) if _is_late_act(event) else event for event in events]
+    ids = [event.id for event in events if event.kind is Kind.WORDING_CHANGED or _is_launch(event)]
+    earlier_ids = (
+        connection.scalars(_SELECT_EARLIER_IDS, {"ids": ids, "after": after}).all()
+        if ids and after
+        else ()
     )
-    if not found:
+    if not earlier_ids:
         return list(events)
-    earlier = read_events_by_id(connection, found, viewer)
-    held_back = {event.id for event in events}
-    told = list(filter(is_update, adapt([event for event in earlier if event.id not in held_back])))
-    known = {event.id for event in events if _is_launch(event) and _was_told(event, told)}
-    numbers, added = number_changes([*earlier, *events]), []
-    sides = defaultdict[int, tuple[list[Event], list[Event]]](lambda: ([], []))
-    for side, some in enumerate((earlier, events)):
-        for one in (one for one in some if one.id in numbers):
-            sides[numbers[one.id]][side].append(one)
-    for old, new in sides.values():
-        # The same words with the same cut again are a second cut, after a return to the old price.
-        wordings = {one.move.wording for one in old if one.move}
-        further = [one for one in new if one.move and one.move.wording not in wordings]
+    earlier = read_events_by_id(connection, earlier_ids, viewer)
+    current_ids = {event.id for event in events}
+    updates = list(
+        filter(is_update, adapt([event for event in earlier if event.id not in current_ids]))
+    )
+    known_ids = {
+        event.id for event in events if _is_launch(event) and _was_announced(event, updates)
+    }
+    # Collect the (earlier, new) events of each change of amounts, such as $80 to $60.
+    change_ids, added = number_changes([*earlier, *events]), []
+    events_by_change = defaultdict[int, tuple[list[Event], list[Event]]](lambda: ([], []))
+    for side, side_events in enumerate((earlier, events)):
+        for event in (event for event in side_events if event.id in change_ids):
+            events_by_change[change_ids[event.id]][side].append(event)
+    for old, new in events_by_change.values():
+        # A wording that repeats its cut is no follow-up: the price went back up and was cut again.
+        old_wordings = {event.move.wording for event in old if event.move}
+        follow_ups = [
+            event for event in new if event.move and event.move.wording not in old_wordings
+        ]
         if sum(map(reach_of, old)) >= LEAST_REACH:
-            known.update(one.id for one in further)
-        elif sum(map(reach_of, old + further)) >= LEAST_REACH:
+            known_ids.update(event.id for event in follow_ups)
+        elif sum(map(reach_of, old + follow_ups)) >= LEAST_REACH:
             added += old
-    return [replace(one, is_known=True) if one.id in known else one for one in (*events, *added)]
+    return [
+        replace(event, is_known=True) if event.id in known_ids else event
+        for event in (*events, *added)
+    ]
 
 
 def _is_launch(event: Event) -> bool:
     return event.kind in {Kind.ADS_LAUNCHED, Kind.FORMAT_NEW}
 
 
-def _is_outdated(event: Event) -> bool:
+def _is_late_act(event: Event) -> bool:
     if event.act is None or event.position is None:
         return False
     established = established_on(event.kind, event.day, event.act)
     return (archive_day(event.known_at) - established).days > SETTLED
 
 
-def _was_told(launch: Event, updates: Sequence[Event]) -> bool:
+def _was_announced(launch: Event, updates: Sequence[Event]) -> bool:
     """Return whether an earlier update was about most of the ads of a launch."""
     window = window_of(launch)
 

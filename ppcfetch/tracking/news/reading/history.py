@@ -1,4 +1,9 @@
-"""The events of some days: in which order they are listed, and why some may be missing."""
+"""Helpers for the pages and reports that list a domain's events over a period.
+
+They choose the *headline* (the one event to show first), order and describe the rows, and explain
+why events may be missing. A *takedown* is the removal of almost all of a domain's ads from Google's
+archive. An *act* is a launch, stop or similar change in the number of ads.
+"""
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
@@ -18,10 +23,11 @@ from ppcfetch.tracking.news.words.descriptions import Line, describe
 from ppcfetch.words import LOCALE, _, day, number
 
 HEADLINE_DAYS = timedelta(days=14)
-"""How long an event can be a domain's headline. A takedown is that until the ads are back."""
+"""How long an event can be a domain's headline. A takedown stays until the ads are back."""
 
-# The words of a partly checked domain stay queued until somebody agrees to read the rest.
-_IS_UNFINISHED = text("""
+# Whether any background work that produces events is pending for the domains. A partly checked
+# domain's `wording_queue` row is ignored: it waits until a user agrees to complete the check.
+_HAS_PENDING_WORK = text("""
 SELECT EXISTS (
     SELECT FROM event_queue
     WHERE domain = ANY(CAST(:domains AS text[])) AND task IN ('past', 'activity')
@@ -39,7 +45,7 @@ SELECT EXISTS (
 )
 """)
 
-_NEIGHBOURS = text("""
+_SELECT_NEAREST_DAYS = text("""
 SELECT
     (SELECT max(day) FROM events WHERE domain = :domain AND day < :first AND NOT is_superseded)
         AS earlier,
@@ -50,49 +56,58 @@ SELECT
 
 @dataclass(frozen=True, slots=True)
 class Entry:
-    """A row of a history."""
+    """A row of a history: a formatted date or date range, and the event's text."""
 
     days: str
     line: Line
 
 
 def first_of_month_to(last: date) -> date:
-    """Return the first of the 30 days that end with this one."""
+    """Return the first of the 30 days that end with `last`, but no earlier than `date.min`."""
     return last - min(ACTIVE - timedelta(days=1), last - date.min)
 
 
 def headline_among(events: Iterable[Event], takedowns: Sequence[Event], on: date) -> Event | None:
-    """Return what to say first about a domain on a day, given its events and lasting takedown.
+    """Return a domain's ongoing takedown, or else its top important event as of the day `on`.
 
-    Once ads are back, what was found before is the headline only if it is a warning.
+    Once a takedown has ended, events that were found before its end qualify only as warnings.
     """
     if takedowns:
         return takedowns[0]
-    recent = [one for one in _still_news(list(events), on) if not (one.move and one.move.is_minor)]
-    certain = merge(one for one in recent if one.kind is not Kind.TAKEN_DOWN)
-    certain = [one for one in certain if not one.is_doubted]
-    back_in = max((one.fetch_id for one in certain if one.ends_takedown), default=0)
-    current = (one for one in certain if one.fetch_id >= back_in or is_warning(one))
-    return next((one for one in current if weigh(one) <= Weight.CHANGED), None)
+    recent = [
+        event
+        for event in _recent_events(list(events), on)
+        if not (event.move and event.move.is_minor)
+    ]
+    rows = merge(event for event in recent if event.kind is not Kind.TAKEN_DOWN)
+    rows = [event for event in rows if not event.is_doubted]
+    return_fetch_id = max((event.fetch_id for event in rows if event.ends_takedown), default=0)
+    current = (event for event in rows if event.fetch_id >= return_fetch_id or is_warning(event))
+    return next((event for event in current if weigh(event) <= Weight.CHANGED), None)
 
 
 def by_day(ranked: Iterable[Event]) -> list[Event]:
-    """Return ranked events with the warnings still first, and the others the latest first."""
-    return sorted(ranked, key=lambda one: 0 if is_warning(one) else 1 + (date.max - one.day).days)
+    """Sort ranked events: warnings first, in their given order, then the others newest first."""
+    return sorted(
+        ranked, key=lambda event: 0 if is_warning(event) else 1 + (date.max - event.day).days
+    )
 
 
 def first_day_of(event: Event) -> date:
     """Return when an event began. Merged new ads may have started on many days."""
     if event.kind is not Kind.NEW_ADS:
         return event.day
-    return min(one.day for one in event.parts or (event,))
+    return min(event.day for event in event.parts or (event,))
 
 
 def read_entries(
     connection: Connection, events: Sequence[Event], now: datetime | None = None
 ) -> list[Entry]:
-    """Return events in words, each with its day or days."""
-    return [Entry(_days_of(one), describe(one, now)) for one in with_details(connection, events)]
+    """Load the events' details, and return a history row for each."""
+    return [
+        Entry(_format_days(event), describe(event, now))
+        for event in with_details(connection, events)
+    ]
 
 
 def read_neighbours(
@@ -100,43 +115,46 @@ def read_neighbours(
 ) -> tuple[date | None, date | None]:
     """Return the nearest days with events before and after a period."""
     values = {"domain": domain.name, "first": first, "last": last}
-    earlier, later = connection.execute(_NEIGHBOURS, values).one()
+    earlier, later = connection.execute(_SELECT_NEAREST_DAYS, values).one()
     return earlier, later
 
 
 def is_unfinished(connection: Connection, domains: Iterable[DomainName | str]) -> bool:
-    """Return whether the past of any of these domains is being filled in, or its ads read."""
-    return bool(connection.scalar(_IS_UNFINISHED, {"domains": list(map(str, domains))}))
+    """Return whether any of the domains is still being backfilled or having its ads analysed."""
+    return bool(connection.scalar(_HAS_PENDING_WORK, {"domains": list(map(str, domains))}))
 
 
 def describe_wording_limit(previews: int, active: int) -> str:
-    """Return that `PPCFETCH_PREVIEWS` hides wordings among so many ads; nothing if it does not."""
+    """Return a caveat if the `active` ads exceed the limit `PPCFETCH_PREVIEWS`; otherwise ""."""
     if active <= previews:
         return ""
     if not previews:
         return _("Changes of wording are not tracked: this site reads only ads that are opened.")
-    limit = _("Changes of wording may be missing: this site reads at most {} ads of a domain.")
-    return limit.format(number(previews))
+    template = _("Changes of wording may be missing: this site reads at most {} ads of a domain.")
+    return template.format(number(previews))
 
 
-def _still_news(events: Sequence[Event], on: date) -> Iterable[Event]:
-    """Return the recent events. A fall takes weeks to establish, and a later act outdates it."""
-    last_act = max((one.day for one in events if one.act), default=on)
+def _recent_events(events: Sequence[Event], on: date) -> Iterable[Event]:
+    """Return the events recent enough for a headline, without acts that a later act outdates.
+
+    Cutbacks and stops qualify for longer, because they take weeks to confirm.
+    """
+    last_act_day = max((event.day for event in events if event.act), default=on)
     return (
-        one
-        for one in events
-        if on - _news_day(one) < (ACTIVE if one.kind in FALLS else HEADLINE_DAYS)
-        and not (one.act and one.day < last_act)
+        event
+        for event in events
+        if on - _news_day(event) < (ACTIVE if event.kind in FALLS else HEADLINE_DAYS)
+        and not (event.act and event.day < last_act_day)
     )
 
 
 def _news_day(event: Event) -> date:
     """Return the day from which a headline ages: for a warning, the day on which it was found."""
-    was_told = event.position is not None and is_warning(event)
-    return archive_day(event.known_at) if was_told else event.day
+    is_reported_warning = event.position is not None and is_warning(event)
+    return archive_day(event.known_at) if is_reported_warning else event.day
 
 
-def _days_of(event: Event) -> str:
+def _format_days(event: Event) -> str:
     first, last = first_day_of(event), event.latest.day
     if first == last:
         return day(last)

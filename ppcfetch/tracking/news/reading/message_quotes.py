@@ -1,4 +1,4 @@
-"""Quote a new message with the words that stood around it, even if its ad was edited since."""
+"""Quote a new ad message ("Sleep Better Outdoors") in its original context, despite later edits."""
 
 from collections.abc import Iterable, Mapping
 
@@ -11,7 +11,8 @@ from ppcfetch.tracking.phrases.moves import MoveKind
 from ppcfetch.tracking.phrases.postgres.phrase_store import read_phrases_by_key
 from ppcfetch.words import plain
 
-_FIRST_VERSIONS = planned_once("""
+# One row per event: the phrases in the earliest version of its first ad that has the message.
+_SELECT_FIRST_VERSIONS = planned_once("""
 SELECT events.id, events.domain, message.phrase_id, version.phrase_ids
 FROM events
 CROSS JOIN LATERAL (SELECT CAST(move ->> 'phrase_id' AS integer) AS phrase_id) message
@@ -30,12 +31,12 @@ WHERE events.id = ANY(CAST(:ids AS bigint[]))
 
 def read_message_quotes(connection: Connection, events: Iterable[Event]) -> Mapping[int, str]:
     """Return the quotation of each new message whose ad is still stored, by event ID."""
-    ids = [one.id for one in events if one.move and one.move.kind is MoveKind.NEW_PHRASE]
-    rows = connection.execute(_FIRST_VERSIONS, {"ids": ids}).all() if ids else ()
-    keys = {(row.domain, one) for row in rows for one in row.phrase_ids}
+    ids = [event.id for event in events if event.move and event.move.kind is MoveKind.NEW_PHRASE]
+    rows = connection.execute(_SELECT_FIRST_VERSIONS, {"ids": ids}).all() if ids else ()
+    keys = {(row.domain, phrase_id) for row in rows for phrase_id in row.phrase_ids}
     phrases = read_phrases_by_key(connection, keys) if keys else {}
     quotes = {}
     for row in rows:
-        ad = [phrases[row.domain, one] for one in row.phrase_ids]
-        quotes[row.id] = plain(quote_message(phrases[row.domain, row.phrase_id], ad))
+        ad_phrases = [phrases[row.domain, phrase_id] for phrase_id in row.phrase_ids]
+        quotes[row.id] = plain(quote_message(phrases[row.domain, row.phrase_id], ad_phrases))
     return quotes

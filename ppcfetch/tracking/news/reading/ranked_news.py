@@ -1,7 +1,10 @@
-"""Read news in the one order that works: select events, fold them into rows, then add details.
+"""`read_ranked_news`, the source of news for the inbox, notifications, domain lists and reports.
 
-The inbox, notifications, a list's page and reports all call `read_ranked_news`. Folding needs every
-event of a row, so a page is cut only afterwards, and details are read only for that page.
+It selects events, folds related events into rows, and ranks the rows. Folding needs every event of
+a row, so callers paginate afterwards, and then load details only for the rows that they show.
+
+An *act* is a launch, stop or similar change in the number of a domain's ads. A *move* is a change
+to a phrase or offer in the ads, such as a price cut.
 """
 
 from collections import Counter
@@ -30,36 +33,39 @@ from ppcfetch.tracking.news.rows.ranking import biggest_move, merge
 
 @dataclass(frozen=True, slots=True)
 class AllEvents:
-    """Selects every event of some domains in a span, for a person who keeps up with them."""
+    """A request for every event of the domains within `span`, as for an inbox."""
 
     domains: Collection[DomainName | str]
     span: Span
     summed: bool = False
     """Whether new ads are only counted, which keeps a long span cheap."""
     skipped_until: Mapping[str, datetime] = field(default_factory=dict)
-    """For some domains, a time up to which their events are left out."""
+    """By domain name: skip the events that became known up to this time."""
 
 
 @dataclass(frozen=True, slots=True)
 class BiggestEvents:
-    """Selects the events of a period without routine new ads, and only the biggest moves."""
+    """A request for a period's events without routine new ads, and with only the biggest moves."""
 
     moves_of_each: Mapping[DomainName, int]
-    """The domains, and for how many rows of each the moves are read."""
+    """The domains, each with the number of rows of moves to load."""
     first_day: date
     last_day: date
     kinds: Collection[Kind] = REPORTED
     """The kinds that are wanted besides moves and acts."""
 
-    # The report links of earlier releases change these:
+    # Only report links that were created by earlier releases override these defaults.
     with_acts: bool = True
     with_payers: bool = True
-    """Whether acts of other accounts than the domain's own are selected."""
+    """Whether to include the acts of third-party advertisers."""
     of_any_reach: bool = False
+    """Whether to include moves that affect very few ads."""
 
 
 @dataclass(frozen=True, slots=True)
 class _Selected:
+    """The `events` to fold into rows. The other fields are passed on to `RankedNews`."""
+
     stored: Sequence[Event]
     events: Sequence[Event]
     further: Counter[tuple[str, str]] = field(default_factory=Counter)
@@ -68,26 +74,26 @@ class _Selected:
 
 @dataclass(frozen=True, slots=True)
 class RankedNews:
-    """Rows of news, the most important first. A row has no names, words or ads until `detailed`."""
+    """News rows, the most important first. Call `detailed` to add names, ad text and ads."""
 
     _connection: Connection
     rows: Sequence[Event]
     began: Sequence[Event]
-    """The first checks of domains, which are no rows."""
+    """The "tracking began" events, which are not among the rows."""
     stored: Sequence[Event]
-    """The selected events as they are stored, in no order. Of `BiggestEvents`, without moves."""
+    """The selected events before folding, unordered. For `BiggestEvents`, moves are omitted."""
     further: Counter[tuple[str, str]]
-    """How many rows of moves `BiggestEvents` has left unread, by domain and kind."""
+    """For `BiggestEvents`: how many rows of moves were not loaded, by (domain, kind)."""
     changed: frozenset[str]
-    """The domains in which `BiggestEvents` has met any move, if only a minor one."""
+    """For `BiggestEvents`: the domains with any move, even a minor one."""
 
     def detailed(self, *sections: Sequence[Event], ads: int = 1) -> list[list[Event]]:
-        """Return the rows of each section of a page with their details, which are read at once."""
+        """Load the details for several lists of rows in one batch, with `ads` examples per row."""
         rows = iter(with_details(self._connection, list(chain(*sections)), ads))
-        return [list(islice(rows, len(one))) for one in sections]
+        return [list(islice(rows, len(section))) for section in sections]
 
     def opening(self, among: Iterable[Event]) -> Event | None:
-        """Return the biggest move or act among some rows, with its details."""
+        """Return the biggest move or act of the given rows, with details, to open a page with."""
         biggest = biggest_move(among)
         return biggest and with_details(self._connection, [biggest])[0]
 
@@ -100,10 +106,10 @@ def read_ranked_news(
     beside: Sequence[Event] = (),
     adapt: Callable[[Sequence[Event]], Sequence[Event]] = list,
 ) -> RankedNews:
-    """Return the wanted events, folded into rows and ranked for a viewer.
+    """Return the wanted events, folded into rows and ranked for the user with the ID `viewer`.
 
-    The events `beside` them come from elsewhere, such as the findings of brand alerts. Before all
-    are folded, `adapt` may leave some out or mark them, for example as a client's or a rival's.
+    `beside` adds events from elsewhere, such as the findings of brand alerts. Before folding,
+    `adapt` may filter the events or mark them, for example as a client's or a rival's.
     """
     if isinstance(wanted, AllEvents):
         selected = _select_all(connection, wanted, viewer, beside, adapt=adapt)
@@ -112,9 +118,9 @@ def read_ranked_news(
     events = adapt(selected.events)
     return RankedNews(
         connection,
-        rows=merge(one for one in events if one.kind is not Kind.TRACKING_BEGAN),
-        began=[one for one in events if one.kind is Kind.TRACKING_BEGAN],
-        stored=[one for one in selected.stored if one.kind is not Kind.TRACKING_BEGAN],
+        rows=merge(event for event in events if event.kind is not Kind.TRACKING_BEGAN),
+        began=[event for event in events if event.kind is Kind.TRACKING_BEGAN],
+        stored=[event for event in selected.stored if event.kind is not Kind.TRACKING_BEGAN],
         further=selected.further,
         changed=selected.changed,
     )
@@ -129,11 +135,13 @@ def _select_all(
     adapt: Callable[[Sequence[Event]], Sequence[Event]],
 ) -> _Selected:
     span, kinds = wanted.span, {*REPORTED, Kind.TRACKING_BEGAN}
-    found = read_events(connection, wanted.domains, span, viewer, kinds=kinds, summed=wanted.summed)
+    events_in_span = read_events(
+        connection, wanted.domains, span, viewer, kinds=kinds, summed=wanted.summed
+    )
     stored = [
-        one
-        for one in found
-        if (until := wanted.skipped_until.get(one.domain.name)) is None or one.known_at > until
+        event
+        for event in events_in_span
+        if (until := wanted.skipped_until.get(event.domain.name)) is None or event.known_at > until
     ]
     events = with_follow_ups(connection, [*stored, *beside], span.after, viewer, adapt=adapt)
     return _Selected(stored, events)
@@ -142,7 +150,7 @@ def _select_all(
 def _select_biggest(
     connection: Connection, wanted: BiggestEvents, viewer: int, beside: Sequence[Event]
 ) -> _Selected:
-    """Select the moves last, since those that stand under an act take no row of their own."""
+    """Select moves last, because a move that is grouped under an act needs no row of its own."""
     domains, first, last = wanted.moves_of_each, wanted.first_day, wanted.last_day
     span, kinds = Span(first_day=first, last_day=last, with_move=False), {*wanted.kinds} - ACTS
     stored = read_events(connection, domains, span, viewer, kinds=kinds, summed=True, routine=False)
@@ -150,18 +158,21 @@ def _select_biggest(
         acts = read_acts(connection, domains, first, last, viewer=viewer)
         stored += acts if wanted.with_payers else without_payers(acts)
     events, further, changed = [*stored, *beside], Counter[tuple[str, str]](), frozenset[str]()
-    for most in set(domains.values()):
+    for row_limit in set(domains.values()):
         moves = read_biggest_moves(
             connection,
-            {one: first for one in domains if domains[one] == most},
+            {domain: first for domain in domains if domains[domain] == row_limit},
             last,
             viewer,
-            of_each=most,
+            of_each=row_limit,
             with_explained=not wanted.with_acts,
             beside=events,
             of_any_reach=wanted.of_any_reach,
         )
         events, further, changed = moves.events, further + moves.further, changed | moves.changed
-    if not wanted.with_acts:  # Without the row of a stop, the endings that it explains keep theirs.
-        events = [replace(one, is_explained=False) if one.is_explained else one for one in events]
+    # Stops are not shown, so the endings that a stop would explain need their own rows.
+    if not wanted.with_acts:
+        events = [
+            replace(event, is_explained=False) if event.is_explained else event for event in events
+        ]
     return _Selected(stored, events, further, changed)

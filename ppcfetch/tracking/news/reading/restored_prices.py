@@ -1,4 +1,4 @@
-"""Whether the day on which a cut price went back up is known exactly."""
+"""Flag temporary price cuts whose end date is imprecise, so that news states no exact duration."""
 
 from dataclasses import replace
 
@@ -7,8 +7,9 @@ from sqlalchemy import Connection
 from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.tracking.news.event import Event
 
-# An edit is dated by its check, so its day is rough unless there was a check every other day.
-_WITH_ROUGH_DAYS = planned_once("""
+# An edit to an ad is dated by the check that finds it. This selects the restorations for which,
+# since the cut, the domain was checked less often than every other day.
+_SELECT_ROUGHLY_DATED = planned_once("""
 SELECT back.id FROM events back
 CROSS JOIN LATERAL (
     SELECT day, fetch_id FROM events
@@ -26,9 +27,11 @@ WHERE back.id = ANY(CAST(:ids AS bigint[])) AND back.day - cut.day > 2 * (
 
 
 def with_restored_prices(connection: Connection, events: list[Event]) -> list[Event]:
-    """Return the events, where each restored price says whether its day is only roughly known."""
+    """Set `has_rough_day` where a price was restored by editing an ad between infrequent checks."""
     ids = [
-        one.id for one in events if one.is_restoration and one.old_creative_id in one.creative_ids
+        event.id
+        for event in events
+        if event.is_restoration and event.old_creative_id in event.creative_ids
     ]
-    rough = set(connection.scalars(_WITH_ROUGH_DAYS, {"ids": ids})) if ids else ()
-    return [replace(one, has_rough_day=True) if one.id in rough else one for one in events]
+    rough = set(connection.scalars(_SELECT_ROUGHLY_DATED, {"ids": ids})) if ids else ()
+    return [replace(event, has_rough_day=True) if event.id in rough else event for event in events]

@@ -1,7 +1,11 @@
-"""Select the events of some domains, with the viewer's verdicts.
+"""Load the stored events of domains, for pages, notifications, reports and the API.
 
-`read_events` returns every event in scope, without names or words, so that all can be ranked before
-a page is cut. `with_details` then reads the rest for those that are shown.
+`read_events` returns all matching events without names or ad text, so that they can be ranked
+before pagination. `with_details` then completes the events that are shown.
+
+Events carry the viewer's *verdict* on their advertiser: own account, partner or "somebody else". An
+*act* is a launch, stop or similar change in the number of ads, and a *move* a change to a phrase or
+offer. *News* is the events with a *position*, a serial number that backfilled events lack.
 """
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -41,36 +45,38 @@ from ppcfetch.verdicts.accounts import read_verdicts_and_owners
 from ppcfetch.verdicts.store import MARKED_OTHER, Key, seen_verdicts
 
 REPORTED = frozenset(Kind) - {Kind.TRACKING_BEGAN, Kind.BRAND}
-"""The stored kinds that are worth telling."""
-_KINDS = {kind.value: kind for kind in Kind}
-_MOVES = msgspec.json.Decoder(Move)
-_ACTS = msgspec.json.Decoder(Act)
-_VARIANTS = 5
-"""Further phrases that a row names."""
+"""The stored kinds that are worth reporting."""
+_KINDS_BY_VALUE = {kind.value: kind for kind in Kind}
+_MOVE_DECODER = msgspec.json.Decoder(Move)
+_ACT_DECODER = msgspec.json.Decoder(Act)
+_MAX_VARIANTS = 5
+"""The maximum number of phrases that a news row names besides its first."""
 
-# The names come as one text and through a subquery: thousands of them would take longer to send
-# and to plan with than to look up.
+# Domain names are bound as one string and split in a subquery: an array of thousands would take
+# longer to send and to plan with than to look up.
 _OF_DOMAINS = "domain = ANY(CAST((SELECT string_to_array(:domains, ' ')) AS text[]))"
-# The columns are the first fields of `Event`. Reading them by position takes a third of the time.
-_DOMAIN, _DAY, _ADVERTISER, _AWAY_SINCE, _MOVE = 1, 2, 7, 11, 15
-_SELECT = """
+# Indexes into a row of `_SELECT_SQL`, whose columns are the first fields of `Event` and then the
+# JSON of a move or act. Access by index takes a third of the time.
+_DOMAIN, _DAY, _ADVERTISER, _AWAY_SINCE, _PAYLOAD = 1, 2, 7, 11, 15
+_SELECT_SQL = """
 SELECT kind, domain, day, known_at, id, position, fetch_id, advertiser_id, ads, creative_ids,
     old_creative_id, away_since, read_ads, is_doubted, is_offer, CAST(coalesce(move, act) AS text)
 FROM events
 """
-_EVENTS = f"""
-{_SELECT} WHERE {_OF_DOMAINS} AND kind = ANY(CAST(:kinds AS text[])) AND {{limits}}
+_SELECT_EVENTS = f"""
+{_SELECT_SQL} WHERE {_OF_DOMAINS} AND kind = ANY(CAST(:kinds AS text[])) AND {{limits}}
 """
-# Acts are few and have an index of their own, so one plan suits every domain.
-_ONLY_ACTS = f"""
-{_SELECT} WHERE {_OF_DOMAINS} AND {{limits}}
+# Acts are few and have an index of their own, so one query plan suits every domain.
+_SELECT_ACTS = f"""
+{_SELECT_SQL} WHERE {_OF_DOMAINS} AND {{limits}}
     AND kind IN ({", ".join(f"'{kind}'" for kind in sorted(ACTS))})
 """
-_BY_ID = planned_once(f"{_SELECT} WHERE id = ANY(CAST(:ids AS bigint[]))")
-# `ranking.merge` tells an arrival's own ads from earlier and later ones, so those are summed apart.
-# Arrivals are looked up in an object: the planner might join them row by row.
-_SUMMED = f"""
-WITH chosen AS ({_EVENTS}), arrivals AS (
+_SELECT_BY_ID = planned_once(f"{_SELECT_SQL} WHERE id = ANY(CAST(:ids AS bigint[]))")
+# Like `_SELECT_EVENTS`, but sums each advertiser's new ads. Ads from before, with and after the
+# advertiser's arrival are summed separately, because `ranking.merge` distinguishes them. Arrivals
+# are looked up in a JSON object, since the planner might join them row by row.
+_SELECT_SUMMED = f"""
+WITH chosen AS ({_SELECT_EVENTS}), arrivals AS (
     SELECT jsonb_object_agg(concat(domain, ' ', advertiser_id), fetch_id ORDER BY day, id) AS found,
         jsonb_object_agg(concat(domain, ' ', advertiser_id), day ORDER BY day, id) AS days
     FROM chosen WHERE kind = '{Kind.ADVERTISER_ACTIVE}'
@@ -84,8 +90,9 @@ GROUP BY kind, domain, advertiser_id,
     sign(fetch_id - CAST((SELECT found FROM arrivals) -> (domain || ' ' || advertiser_id) AS int8)),
     sign(day - CAST((SELECT days FROM arrivals) ->> (domain || ' ' || advertiser_id) AS date))
 """
-# Anybody's verdict will do here. The one that counts for the viewer is looked up afterwards.
-_NOT_ROUTINE = f"""
+# Keeps new ads only if their advertiser has arrived in the span, or any user has marked it as
+# somebody else. The viewer's verdict is applied afterwards.
+_NOT_ROUTINE_SQL = f"""
 (kind <> '{Kind.NEW_ADS}' OR (domain, advertiser_id) IN (
     SELECT domain, advertiser_id FROM ({MARKED_OTHER}) marked WHERE {_OF_DOMAINS}
     UNION ALL
@@ -93,46 +100,47 @@ _NOT_ROUTINE = f"""
     WHERE {_OF_DOMAINS} AND kind = '{Kind.ADVERTISER_ACTIVE}' AND {{limits}}
 ))
 """
-_SOMEBODY_ELSE = f"""
+_SOMEBODY_ELSE_SQL = f"""
 SELECT domain, advertiser_id FROM ({seen_verdicts(_OF_DOMAINS)}) seen
 WHERE verdict = '{Verdict.OTHER}'
 """
-_BEGUN_OR_WARNED = f"""(
+_BEGUN_OR_WARNED_SQL = f"""(
     day >= :warned_from
     OR is_news AND known_at >= {start_of_sql("CAST(:warned_from AS date)")}
         AND kind IN ('{Kind.NEW_ADS}', '{Kind.ADVERTISER_ACTIVE}')
-        AND (domain, advertiser_id) IN ({_SOMEBODY_ELSE})
+        AND (domain, advertiser_id) IN ({_SOMEBODY_ELSE_SQL})
 )"""
-_LIMITS = {
+_SPAN_CONDITIONS = {
     "after": "position > :after",
     "until": "position <= :until",
     "known_after": "is_news AND known_at > :known_after",
     "first_day": "day >= :first_day",
     "last_day": "day <= :last_day",
-    "warned_from": _BEGUN_OR_WARNED,
+    "warned_from": _BEGUN_OR_WARNED_SQL,
     "with_move": "(move IS NOT NULL) = :with_move",
 }
-# `ranking.merge` tells the new ads of these advertisers with their name, so none is left out.
-_UNCOUNTED = f"""
+# The new ads that `Span.counted_from` skips. Arriving advertisers and "somebody else" are exempt,
+# because `ranking.merge` reports their ads by name.
+_SKIP_SQL = f"""
 kind = '{Kind.NEW_ADS}' AND day < :counted_from AND (domain, advertiser_id) NOT IN (
-    {_SOMEBODY_ELSE}
+    {_SOMEBODY_ELSE_SQL}
     UNION ALL
     SELECT domain, advertiser_id FROM events
     WHERE {_OF_DOMAINS} AND kind = '{Kind.ADVERTISER_ACTIVE}' AND {{limits}}
 )
 """
-_LEAVES_OUT_MORE = f"""
-SELECT EXISTS (SELECT FROM events WHERE {_OF_DOMAINS} AND {{limits}} AND {_UNCOUNTED} OFFSET :most)
+_HAS_MORE_SKIPPED = f"""
+SELECT EXISTS (SELECT FROM events WHERE {_OF_DOMAINS} AND {{limits}} AND {_SKIP_SQL} OFFSET :most)
 """
 
-_TRACKING_BEGAN = text(f"""
+_SELECT_TRACKING_BEGAN = text(f"""
 SELECT domain, min(day) AS day FROM events
 WHERE domain = ANY(CAST(:domains AS text[])) AND kind = '{Kind.TRACKING_BEGAN}'
     AND advertiser_id IS NULL
 GROUP BY domain
 """)
 
-_ADS = planned_once(f"""
+_SELECT_ADS = planned_once(f"""
 SELECT {AD}, advertisers.name, {CONTENT}
 FROM unnest(CAST(:domains AS text[]), CAST(:advertisers AS text[]), CAST(:creatives AS text[]))
     AS asked (domain, advertiser_id, creative_id)
@@ -151,25 +159,25 @@ _AdKey = tuple[str, str, str]
 
 @dataclass(frozen=True, slots=True)
 class Span:
-    """Which events are wanted: those within every limit that is given.
+    """A filter for events. An event must satisfy every limit that is set.
 
-    Limits of position or of `known_after` select only news. Days alone also select the past that
-    was filled in afterwards, which has taken the place of events about whole headlines.
+    Limits on the position or `known_after` select only news. Limits on days alone also select
+    backfilled events, which supersede the legacy events about whole headlines.
     """
 
     after: int | None = None
-    """The position that was seen already."""
+    """The last position already seen (exclusive)."""
     until: int | None = None
-    """The last position."""
+    """The last position to include."""
     known_after: datetime | None = None
     first_day: date | None = None
     last_day: date | None = None
     counted_from: date | None = None
-    """The first day of new ads, unless their advertiser became active or is somebody else."""
+    """Skip new ads before this day, unless their advertiser became active or is somebody else."""
     warned_from: date | None = None
     """Like `first_day`, but also selects the older ads of somebody else that were found since."""
     with_move: bool | None = None
-    """False leaves out the moves, of which `biggest_moves` reads only the first."""
+    """False excludes moves, for callers that load them through `biggest_moves`."""
 
 
 def read_events(
@@ -182,50 +190,53 @@ def read_events(
     summed: bool = False,
     routine: bool = True,
 ) -> list[Event]:
-    """Return all events of some domains in a span, in no order. A viewer of None is a visitor.
+    """Return the domains' events in a span, unordered. `viewer` is None for anonymous visitors.
 
-    If `summed`, the new ads of an advertiser come as a few events that name none. That keeps
-    a long span cheap. Without `routine`, new ads are left out unless `ranking.merge` may tell them
-    with their advertiser: one that became active, or is somebody else.
+    With `summed`, each advertiser's new ads are summed into a few events without ad IDs, which
+    keeps a long span cheap. With `routine=False`, new ads are omitted unless their advertiser
+    became active or is somebody else.
     """
-    limits = _limits_of(span)
+    limits = _span_limits(span)
     values = {"domains": " ".join(map(str, domains)), "kinds": list(map(str, kinds)), **limits}
     values |= {"viewer": viewer, "counted_from": span.counted_from}
-    template = _SUMMED if summed else _ONLY_ACTS if kinds == ACTS else _EVENTS
-    statement = _statement(template, *limits, routine=routine, is_cut=bool(span.counted_from))
+    template = _SELECT_SUMMED if summed else _SELECT_ACTS if kinds == ACTS else _SELECT_EVENTS
+    statement = _build_query(template, *limits, routine=routine, skips_old=bool(span.counted_from))
     rows = connection.execute(statement, values).all() if values["domains"] else ()
-    return _events_in(connection, rows, viewer, summed=summed)
+    return _build_events(connection, rows, viewer, summed=summed)
 
 
 def read_events_by_id(
     connection: Connection, ids: Collection[int], viewer: int | None = None
 ) -> list[Event]:
-    """Return some events, in no order."""
-    rows = connection.execute(_BY_ID, {"ids": list(ids)}).all() if ids else ()
-    return _events_in(connection, rows, viewer)
+    """Return the events with the given IDs, unordered."""
+    rows = connection.execute(_SELECT_BY_ID, {"ids": list(ids)}).all() if ids else ()
+    return _build_events(connection, rows, viewer)
 
 
-def _events_in(
+def _build_events(
     connection: Connection,
     rows: Sequence[Sequence[Any]],
     viewer: int | None,
     *,
     summed: bool = False,
 ) -> list[Event]:
+    """Convert database rows to events, and add the viewer's verdicts and other derived fields."""
     keys = {(row[_DOMAIN], row[_ADVERTISER]) for row in rows}
-    payers = [(domain, payer) for domain, payer in keys if payer not in {None, domain}]
-    # The evidence never makes a warning, so summed new ads need none.
-    told = {(row[_DOMAIN], row[_ADVERTISER]) for row in rows if row[0] != Kind.NEW_ADS}
-    said_only = keys - told if summed else ()
-    verdicts, _main = read_verdicts_and_owners(connection, payers, viewer, said_only)
+    accounts = [(domain, account) for domain, account in keys if account not in {None, domain}]
+    # Only a user's verdict can make a warning, so summed new ads need no inferred verdict.
+    keys_with_other_events = {
+        (row[_DOMAIN], row[_ADVERTISER]) for row in rows if row[0] != Kind.NEW_ADS
+    }
+    user_verdict_only = keys - keys_with_other_events if summed else ()
+    verdicts, _main = read_verdicts_and_owners(connection, accounts, viewer, user_verdict_only)
     moves = {
         ((row[_DOMAIN], row[_ADVERTISER]), row[_AWAY_SINCE] or row[_DAY])
         for row in rows
-        if row[_MOVE] and row[0] not in ACTS
+        if row[_PAYLOAD] and row[0] not in ACTS
     }
     owners = read_payers_of_moves(connection, moves, verdicts, viewer)
-    names = {domain: DomainName(domain) for domain, _payer in keys}
-    events = [_event(row, names, verdicts, owners) for row in rows]
+    names = {domain: DomainName(domain) for domain, _account in keys}
+    events = [_build_event(row, names, verdicts, owners) for row in rows]
     events = with_explained_endings(connection, with_payers(connection, events, viewer))
     events = with_explained_messages(connection, events)
     return with_restored_prices(connection, with_running_ads(connection, events))
@@ -239,9 +250,10 @@ def read_acts(
     *,
     viewer: int | None,
 ) -> list[Event]:
-    """Return the acts that happened in a period, or that could only be established in it.
+    """Return the acts that happened in a period, or were only confirmed in it.
 
-    An act that is in two periods leads one of them, and `is_only_listed` in the other.
+    An act that thus belongs to two periods may open the report of only one, and has
+    `is_only_listed` set in the other.
     """
 
     def is_within(event: Event) -> bool:
@@ -249,25 +261,25 @@ def read_acts(
         established = established_on(event.kind, event.day, event.act) if event.act else event.day
         return dated <= last and (dated >= first or first <= established <= last)
 
-    found = read_events(connection, domains, Span(last_day=last), viewer, kinds=ACTS)
-    acts = list(filter(is_within, found))
+    candidates = read_events(connection, domains, Span(last_day=last), viewer, kinds=ACTS)
+    acts = list(filter(is_within, candidates))
     began = read_tracking_began(connection, {event.domain for event in acts}) if acts else {}
 
-    def leads(event: Event) -> bool:
+    def may_open_report(event: Event) -> bool:
         tracked_from = began.get(event.domain.name, date.min)
         day = lead_day(event.kind, event.day, event.act, tracked_from) if event.act else event.day
         return first <= day <= last
 
-    return [replace(event, is_only_listed=not leads(event)) for event in acts]
+    return [replace(event, is_only_listed=not may_open_report(event)) for event in acts]
 
 
 def leaves_out_more(
     connection: Connection, domains: Iterable[str], span: Span, viewer: int, *, most: int
 ) -> bool:
-    """Return whether a span's `counted_from` leaves out more than so many events."""
-    limits = _limits_of(span)
+    """Return whether a span's `counted_from` leaves out more than `most` events."""
+    limits = _span_limits(span)
     values = {"domains": " ".join(domains), "viewer": viewer, "counted_from": span.counted_from}
-    statement = _statement(_LEAVES_OUT_MORE, *limits)
+    statement = _build_query(_HAS_MORE_SKIPPED, *limits)
     return bool(connection.scalar(statement, {**values, **limits, "most": most}))
 
 
@@ -281,147 +293,155 @@ def read_tracking_began(
     connection: Connection, domains: Iterable[DomainName | str]
 ) -> Mapping[str, date]:
     """Return the day of the first complete check of each domain that has had one."""
-    rows = connection.execute(_TRACKING_BEGAN, {"domains": list(map(str, domains))})
+    rows = connection.execute(_SELECT_TRACKING_BEGAN, {"domains": list(map(str, domains))})
     return {row.domain: row.day for row in rows}
 
 
 def with_details(connection: Connection, events: Sequence[Event], ads: int = 1) -> list[Event]:
-    """Return the events with their names, and each with at most this many of its ads.
+    """Return the events with their names, phrases and up to `ads` example ads each.
 
-    An act that is to have any ads gets up to three distinct ones.
+    Unless `ads` is 0, an act gets up to three distinct examples.
     """
-    steps = [step for one in events for step in one.steps]
-    detailed = with_act_details(connection, _with_own_details(connection, [*events, *steps], ads))
-    rest = iter(detailed[len(events) :])
+    steps = [step for event in events for step in event.steps]
+    detailed = with_act_details(connection, _with_names_and_ads(connection, [*events, *steps], ads))
+    detailed_steps = iter(detailed[len(events) :])
     rows = [
-        replace(one, steps=[next(rest) for _ in one.steps]) if one.steps else one
-        for one in detailed[: len(events)]
+        replace(event, steps=[next(detailed_steps) for _ in event.steps]) if event.steps else event
+        for event in detailed[: len(events)]
     ]
     return _with_opened(connection, rows)
 
 
 def _with_opened(connection: Connection, rows: Sequence[Event]) -> list[Event]:
-    """Give folded rows their first members, which need only their phrases."""
-    members = [(row.parts if row.move else row.under)[:OPENED] for row in rows]
-    keys = {key for own in members for one in own for key in _phrase_keys(one)}
+    """Set `opened`, the events that an expanded row lists. These need only their phrases."""
+    events_by_row = [(row.parts if row.move else row.under)[:OPENED] for row in rows]
+    keys = {key for events in events_by_row for event in events for key in _phrase_keys(event)}
     phrases = read_phrases_by_key(connection, keys) if keys else {}
     return [
-        replace(row, opened=[_with_phrases(one, phrases) for one in own]) if own else row
-        for row, own in zip(rows, members, strict=True)
+        replace(row, opened=[_with_phrases(event, phrases) for event in events]) if events else row
+        for row, events in zip(rows, events_by_row, strict=True)
     ]
 
 
 def _with_phrases(event: Event, phrases: Mapping[tuple[str, int], Phrase]) -> Event:
     if event.move is None:
         return event
-    own = [phrases[key] for key in _phrase_keys(event)]
-    old = [own.pop()] if event.move.old_phrase_id else []
+    current = [phrases[key] for key in _phrase_keys(event)]
+    old = [current.pop()] if event.move.old_phrase_id else []
     return replace(
         event,
-        phrase=own[0].excerpt,
+        phrase=current[0].excerpt,
         old_phrase=old[0].excerpt if old else "",
-        variants=[one.excerpt for one in own[1:]],
-        former_topics=[topic for one in own for topic in one.former_topics],
-        phrases=[own[0], *old],
+        variants=[phrase.excerpt for phrase in current[1:]],
+        former_topics=[topic for phrase in current for topic in phrase.former_topics],
+        phrases=[current[0], *old],
     )
 
 
-def _with_own_details(connection: Connection, events: Sequence[Event], ads: int) -> list[Event]:
-    wanted = [
-        [(event.domain.name, *key) for key in islice(dict.fromkeys(event.ad_keys), most)]
+def _with_names_and_ads(connection: Connection, events: Sequence[Event], ads: int) -> list[Event]:
+    keys_by_event = [
+        [(event.domain.name, *key) for key in islice(dict.fromkeys(event.ad_keys), max_ads)]
         for event in events
-        for most in [SHOWN if event.act and ads else ads]
+        for max_ads in [SHOWN if event.act and ads else ads]
     ]
-    old = {key for key in map(_old_key, events) if key}
-    stored = read_ads_by_key(connection, old.union(*wanted))
+    old_keys = {key for key in map(_old_ad_key, events) if key}
+    ads_by_key = read_ads_by_key(connection, old_keys.union(*keys_by_event))
     labels = _read_labels(connection, events)
     quotes = read_message_quotes(connection, events)
     brands = read_brand_names(
-        connection, {one.domain for one in events if "{who}" in one.row.sentence}
+        connection, {event.domain for event in events if "{who}" in event.row.sentence}
     )
-    phrases = read_phrases_by_key(connection, {key for one in events for key in _phrase_keys(one)})
+    phrases = read_phrases_by_key(
+        connection, {key for event in events for key in _phrase_keys(event)}
+    )
     return [
         replace(
             _with_phrases(event, phrases),
             title=labels.get(event.domain.name) or event.domain.unicode,
             advertiser=labels.get(event.advertiser_id or "") or event.advertiser_id or "",
-            shown=[stored[key] for key in keys if key in stored],
-            old=stored.get(old_key) if (old_key := _old_key(event)) else None,
+            shown=[ads_by_key[key] for key in keys if key in ads_by_key],
+            old=ads_by_key.get(old_key) if (old_key := _old_ad_key(event)) else None,
             brand=brands.get(event.domain.name, ""),
             message_quote=quotes.get(event.id, ""),
         )
-        for event, keys in zip(events, wanted, strict=True)
+        for event, keys in zip(events, keys_by_event, strict=True)
     ]
 
 
-def _limits_of(span: Span) -> dict[str, object]:
-    return {name: value for name in _LIMITS if (value := getattr(span, name)) is not None}
+def _span_limits(span: Span) -> dict[str, object]:
+    return {name: value for name in _SPAN_CONDITIONS if (value := getattr(span, name)) is not None}
 
 
 @cache
-def _statement(
-    template: str, *limits: str, routine: bool = True, is_cut: bool = False
+def _build_query(
+    template: str, *limits: str, routine: bool = True, skips_old: bool = False
 ) -> TextClause:
-    within = " AND ".join(_LIMITS[name] for name in limits) or "true"
+    """Fill a template's `{limits}` with the conditions for the named fields of `Span`."""
+    where = " AND ".join(_SPAN_CONDITIONS[name] for name in limits) or "true"
     if not {"after", "known_after"}.intersection(limits):
-        within += " AND NOT is_superseded"
+        where += " AND NOT is_superseded"
     else:
-        within += f" AND (NOT only_warns OR (domain, advertiser_id) IN ({_SOMEBODY_ELSE}))"
-    within += " AND NOT is_withdrawn"
-    if is_cut:
-        within += f" AND ({_UNCOUNTED.format(limits=within)}) IS NOT true"
+        where += f" AND (NOT only_warns OR (domain, advertiser_id) IN ({_SOMEBODY_ELSE_SQL}))"
+    where += " AND NOT is_withdrawn"
+    if skips_old:
+        where += f" AND ({_SKIP_SQL.format(limits=where)}) IS NOT true"
     if not routine:
-        within += f" AND {_NOT_ROUTINE.format(limits=within)}"
-    return (planned_once if template is _ONLY_ACTS else text)(template.format(limits=within))
+        where += f" AND {_NOT_ROUTINE_SQL.format(limits=where)}"
+    return (planned_once if template is _SELECT_ACTS else text)(template.format(limits=where))
 
 
-def _event(
+def _build_event(
     row: Sequence[Any],
     names: Mapping[str, DomainName],
     verdicts: Mapping[Key, Verdict | None],
     owners: Mapping[Key, ShownPayer],
 ) -> Event:
-    kind, domain, *others = row[:_MOVE]
+    kind, domain, *fields = row[:_PAYLOAD]
     key = domain, row[_ADVERTISER]
-    others.append(verdicts.get(key))
-    if row[_MOVE] is None:
-        return Event(_KINDS[kind], names[domain], *others)
-    about: dict[str, Any]
+    fields.append(verdicts.get(key))
+    if row[_PAYLOAD] is None:
+        return Event(_KINDS_BY_VALUE[kind], names[domain], *fields)
+    extra_fields: dict[str, Any]
     if kind in ACTS:
-        about = {"act": _ACTS.decode(row[_MOVE])}
+        extra_fields = {"act": _ACT_DECODER.decode(row[_PAYLOAD])}
     elif key in owners and owners[key].is_shown_on(row[_AWAY_SINCE] or row[_DAY]):
-        about = {"move": _MOVES.decode(row[_MOVE]), "payer": owners[key].name}
+        extra_fields = {"move": _MOVE_DECODER.decode(row[_PAYLOAD]), "payer": owners[key].name}
     else:
-        about = {"move": _MOVES.decode(row[_MOVE]), "is_owners": key not in verdicts}
-    return Event(_KINDS[kind], names[domain], *others, **about)
+        extra_fields = {
+            "move": _MOVE_DECODER.decode(row[_PAYLOAD]),
+            "is_owners": key not in verdicts,
+        }
+    return Event(_KINDS_BY_VALUE[kind], names[domain], *fields, **extra_fields)
 
 
 def _phrase_keys(event: Event) -> list[tuple[str, int]]:
     """Return the keys of an event's phrase, of its first variants, and of its old phrase."""
     if event.move is None:
         return []
-    moves = [one.move for one in (event.parts or [event])[: _VARIANTS + 1] if one.move]
-    ids = [*(one.phrase_id for one in moves), event.move.old_phrase_id]
-    return [(event.domain.name, one) for one in ids if one]
+    moves = [part.move for part in (event.parts or [event])[: _MAX_VARIANTS + 1] if part.move]
+    ids = [*(move.phrase_id for move in moves), event.move.old_phrase_id]
+    return [(event.domain.name, phrase_id) for phrase_id in ids if phrase_id]
 
 
-def _old_key(event: Event) -> _AdKey | None:
+def _old_ad_key(event: Event) -> _AdKey | None:
     if event.advertiser_id is None or event.old_creative_id is None:
         return None
     return event.domain.name, event.advertiser_id, event.old_creative_id
 
 
 def read_ads_by_key(connection: Connection, keys: Collection[_AdKey]) -> Mapping[_AdKey, StoredAd]:
-    """Return the stored ones among some ads, each asked for by domain, advertiser and creative."""
+    """Return ads by (domain, advertiser ID, creative ID), omitting ads that are not stored."""
     if not keys:
         return {}
     domains, advertisers, creatives = map(list, zip(*keys, strict=True))
     values = {"domains": domains, "advertisers": advertisers, "creatives": creatives}
-    found = stored_ads(connection.execute(_ADS, values).all())
-    return {(one.domain.name, one.ad.advertiser_id, one.ad.creative_id): one for one in found}
+    ads = stored_ads(connection.execute(_SELECT_ADS, values).all())
+    return {(item.domain.name, item.ad.advertiser_id, item.ad.creative_id): item for item in ads}
 
 
 def _read_labels(connection: Connection, events: Sequence[Event]) -> Mapping[str, str]:
-    """Return what to call the advertisers of some events, also those in place of a domain."""
-    ids = {key for one in events for key in (one.advertiser_id, one.domain.advertiser_id) if key}
+    """Return display names by ID for the events' advertisers, including those followed directly."""
+    ids = {
+        key for event in events for key in (event.advertiser_id, event.domain.advertiser_id) if key
+    }
     return read_advertiser_names(connection, ids)

@@ -1,7 +1,11 @@
-"""Read whose ads, offers and moves are shown as a domain's. `advertises_for_owner` is the rule.
+"""Find the advertiser accounts whose ads and offers news and reports present as a domain's own.
 
-An account's part on a day is counted twice: among the ads of the last 30 days, and among those of
-the last few days, so that an agency which has just taken over need not wait for a month.
+Anybody can run ads for a domain: its owner, an agency, a reseller. `advertises_for_owner` decides
+by the account's verdict (own, partner or somebody else) or, for an *unreviewed* account without
+one, by its fraction of the domain's ads. This module loads the data for that rule.
+
+The fraction is measured over both the last 30 days and the last few days, so that an agency that
+has just taken over need not wait a month. A `Key` is a (domain, advertiser ID) pair.
 """
 
 from bisect import bisect_left, bisect_right
@@ -23,17 +27,19 @@ from ppcfetch.verdicts.store import Key
 from ppcfetch.words import plain
 
 _MONTH = ACTIVE - timedelta(days=1)
-"""From the first of 30 days to the last."""
-_FEW_ACCOUNTS = 50
-"""So many accounts are counted at once. Of more, the small ones are left out first."""
-_SOLE_PAYER = Record(share=1)
-"""The evidence with which an account needs the smallest part."""
-_Parts = Mapping[Key, Mapping[date, Sequence[Part]]]
+"""The distance between the first and the last day of a 30-day period."""
+_MAX_UNFILTERED_ACCOUNTS = 50
+"""With more accounts than this, small accounts are filtered out before counting."""
+_BEST_CASE_RECORD = Record(share=1)
+"""The record of a domain's only advertiser, which needs the smallest fraction to qualify."""
+_Fractions = Mapping[Key, Mapping[date, Sequence[Part]]]
+"""By account and day: the account's fraction of the ads in each date range ending on that day."""
 _Totals = Mapping[str, Mapping[date, Mapping[tuple[date, date], int]]]
+"""By domain, day and date range ending on that day: the number of ads shown."""
 
-# For each day, the ads that began and that ended on that day or later. The counters of all
-# advertisers together have an empty ID.
-_COUNTERS = planned_once("""
+# One row per account, with parallel arrays: the days, and how many ads started and ended on or
+# after each day, followed by a 0. An empty ID selects the domain's total.
+_SELECT_COUNTERS = planned_once("""
 SELECT asked.domain, asked.id, counted.*
 FROM unnest(CAST(:domains AS text[]), CAST(:ids AS text[]), CAST(:since AS date[]))
     AS asked (domain, id, since)
@@ -49,9 +55,10 @@ CROSS JOIN LATERAL (
 ) counted
 """)
 
-# A marketplace has thousands of payers, and few have enough stored ads to have had a real part.
-# Where payers are many, those few must also have shown enough ads between the two days.
-_LARGE_ENOUGH = planned_once("""
+# One row per account that meets a `_Threshold`, or is among its domain's three largest. Of a
+# marketplace's thousands of advertisers, few have enough stored ads. If a domain has many
+# advertisers, enough of the ads must also have been shown within the date range.
+_SELECT_LARGE_ACCOUNTS = planned_once("""
 SELECT asked.domain, advertiser_id
 FROM unnest(
     CAST(:domains AS text[]), CAST(:least AS bigint[]), CAST(:firsts AS date[]),
@@ -74,7 +81,7 @@ CROSS JOIN LATERAL (
 ) largest
 """)
 
-_CLIENTS = planned_once(f"""
+_SELECT_CLIENTS = planned_once(f"""
 SELECT domain FROM (
     SELECT domain FROM ({listed_for(":viewer")}) listed WHERE NOT is_rival
     EXCEPT {rivals_of(":viewer")} UNION {clients_of(":viewer")}
@@ -82,13 +89,13 @@ SELECT domain FROM (
 WHERE domain = ANY(CAST(:domains AS text[]))
 """)
 
-_NAMES = planned_once("""
+_SELECT_NAMES = planned_once("""
 SELECT advertiser_id, name FROM advertisers WHERE advertiser_id = ANY(CAST(:ids AS text[]))
 """)
 
 
-class _Bound(NamedTuple):
-    """The fewest ads that an account with a real part has shown from one day to another."""
+class _Threshold(NamedTuple):
+    """The minimum ads that an account must have shown in a date range to be significant."""
 
     domain: str
     least_ads: int
@@ -102,10 +109,10 @@ class ShownPayer(NamedTuple):
     name: str
     """What to print beside its ads. Empty if the name is hidden, or is the owner's own."""
     days: Collection[date] | None
-    """The days on which it does so, among those asked for. None if a verdict says always."""
+    """The queried days on which it advertised for the owner; None (always) if a verdict says so."""
 
     def is_shown_on(self, day: date) -> bool:
-        """Return whether the account advertised for the owner on one of the days asked for."""
+        """Return whether the account advertised for the owner on one of the queried days."""
         return self.days is None or day in self.days
 
 
@@ -117,18 +124,19 @@ def read_payers_of_period(
     *,
     clients: Collection[DomainName] | None = None,
 ) -> Mapping[Key, str]:
-    """Return the accounts whose ads are shown for a period, each with its `ShownPayer.name`.
+    """Return the accounts that advertised for the owner in a period, with `ShownPayer.name`.
 
-    Verdicts are read for `keys` alone, but any account with a real part may be returned.
+    Verdicts are read only for `keys`, but any account with a large fraction may be returned.
     """
+    # An advertiser that is followed directly has its ID in place of the domain, and always counts.
     (first, last), followed = period, {key for key in keys if key[0] == key[1]}
     verdicts, _main = read_verdicts_and_owners(connection, {*keys} - followed, viewer)
     months = range((last - first) // ACTIVE + 1)
-    ends = {max(last - month * ACTIVE, min(first + _MONTH, last)) for month in months}
-    days = {domain: ends for domain, _advertiser in verdicts}
-    parts = _read_large_parts(connection, days, [key for key in verdicts if verdicts[key]])
-    shown = _read_shown(connection, verdicts, parts, viewer, clients=clients)
-    return dict.fromkeys(followed, "") | {key: payer.name for key, payer in shown.items()}
+    month_ends = {max(last - month * ACTIVE, min(first + _MONTH, last)) for month in months}
+    days = {domain: month_ends for domain, _advertiser in verdicts}
+    fractions = _read_large_fractions(connection, days, [key for key in verdicts if verdicts[key]])
+    shown = _select_accounts(connection, verdicts, fractions, viewer, clients=clients)
+    return dict.fromkeys(followed, "") | {key: account.name for key, account in shown.items()}
 
 
 def read_payers_of_moves(
@@ -137,113 +145,134 @@ def read_payers_of_moves(
     verdicts: Mapping[Key, Verdict | None],
     viewer: int | None,
 ) -> Mapping[Key, ShownPayer]:
-    """Return the accounts whose moves are shown, given each move's account and day."""
-    asked = {key: verdicts[key] for key, _day in moves if key in verdicts}
+    """Return the accounts whose moves (changes to ad text or offers) count as the owner's.
+
+    `moves` has the account and day of each move.
+    """
+    move_verdicts = {key: verdicts[key] for key, _day in moves if key in verdicts}
     days: dict[str, set[date]] = {}
     for key, day in moves:
-        if key in asked and asked[key] is None:
+        if key in move_verdicts and move_verdicts[key] is None:
             days.setdefault(key[0], set()).add(day)
-    unreviewed = {key for key, verdict in asked.items() if verdict is None}
-    if len(unreviewed) <= _FEW_ACCOUNTS:
-        parts = _read_parts(connection, days, unreviewed)
+    unreviewed = {key for key, verdict in move_verdicts.items() if verdict is None}
+    if len(unreviewed) <= _MAX_UNFILTERED_ACCOUNTS:
+        fractions = _read_fractions(connection, days, unreviewed)
     else:
-        parts = _read_large_parts(connection, days, asked.keys() - unreviewed)
-    parts = {key: parts[key] for key in unreviewed.intersection(parts)}
-    return _read_shown(connection, asked, parts, viewer, clients=None)
+        fractions = _read_large_fractions(connection, days, move_verdicts.keys() - unreviewed)
+    fractions = {key: fractions[key] for key in unreviewed.intersection(fractions)}
+    return _select_accounts(connection, move_verdicts, fractions, viewer, clients=None)
 
 
-def _read_shown(
+def _select_accounts(
     connection: Connection,
     verdicts: Mapping[Key, Verdict | None],
-    parts: _Parts,
+    fractions: _Fractions,
     viewer: int | None,
     *,
     clients: Collection[DomainName] | None,
 ) -> Mapping[Key, ShownPayer]:
-    """Apply the rule on the days of the parts. `clients` are by default the viewer's."""
+    """Apply `advertises_for_owner` to each account, on each day in `fractions`.
+
+    The rule is stricter for unfamiliar accounts at `clients`, by default the viewer's clients.
+    """
     reviewed = {key: verdict for key, verdict in verdicts.items() if verdict}
-    possible = {
+    # Load records only for the accounts that could qualify in the best case.
+    candidates = {
         key
-        for key, by_day in parts.items()
-        if any(advertises_for_owner(None, _SOLE_PAYER, then) for then in by_day.values())
+        for key, by_day in fractions.items()
+        if any(advertises_for_owner(None, _BEST_CASE_RECORD, on_day) for on_day in by_day.values())
     }
-    records = read_records(connection, possible)
-    reviewed |= {key: own for key, record in records.items() if (own := Account(record).verdict)}
+    records = read_records(connection, candidates)
+    reviewed |= {
+        key: inferred for key, record in records.items() if (inferred := Account(record).verdict)
+    }
     client_names = set(map(str, clients or ()))
-    entered = list({key[0] for key, record in records.items() if record.is_unfamiliar})
-    if clients is None and viewer is not None and entered:
-        client_names = set(connection.scalars(_CLIENTS, {"viewer": viewer, "domains": entered}))
-    shown: dict[Key, Collection[date] | None] = {
+    domains = list({key[0] for key, record in records.items() if record.is_unfamiliar})
+    if clients is None and viewer is not None and domains:
+        client_names = set(
+            connection.scalars(_SELECT_CLIENTS, {"viewer": viewer, "domains": domains})
+        )
+    selected: dict[Key, Collection[date] | None] = {
         key: None for key, verdict in reviewed.items() if advertises_for_owner(verdict, Record())
     }
-    for key in possible - reviewed.keys():
-        if own_days := {
+    for key in candidates - reviewed.keys():
+        if owner_days := {
             day
-            for day, then in parts[key].items()
-            if advertises_for_owner(None, records[key], then, at_client=key[0] in client_names)
+            for day, on_day in fractions[key].items()
+            if advertises_for_owner(None, records[key], on_day, at_client=key[0] in client_names)
         }:
-            shown[key] = own_days
-    names = _read_names(connection, [key for key in shown if reviewed.get(key) is not Verdict.OWN])
-    return {key: ShownPayer(names.get(key, ""), when) for key, when in shown.items()}
+            selected[key] = owner_days
+    names = _read_names(
+        connection, [key for key in selected if reviewed.get(key) is not Verdict.OWN]
+    )
+    return {key: ShownPayer(names.get(key, ""), days) for key, days in selected.items()}
 
 
-def _read_parts(
+def _read_fractions(
     connection: Connection, days: Mapping[str, Collection[date]], keys: Collection[Key]
-) -> _Parts:
-    """Return the parts that some accounts had on their domains' days, from one statement."""
-    found = _read_counters(connection, [*((domain, "") for domain in days), *keys], _since(days))
-    totals = _totals_of([counters for counters in found if not counters.id], days)
-    return _parts_of([counters for counters in found if counters.id], totals)
+) -> _Fractions:
+    """Return the given accounts' fractions on the `days` of their domains, in one query."""
+    rows = _read_counters(
+        connection, [*((domain, "") for domain in days), *keys], _first_days(days)
+    )
+    totals = _domain_totals([counters for counters in rows if not counters.id], days)
+    return _account_fractions([counters for counters in rows if counters.id], totals)
 
 
-def _read_large_parts(
+def _read_large_fractions(
     connection: Connection, days: Mapping[str, Collection[date]], reviewed: Collection[Key]
-) -> _Parts:
-    """Return the parts that each unreviewed account of some size had on its domain's days."""
+) -> _Fractions:
+    """Find the domains' large unreviewed accounts, and return their fractions on `days`."""
     if not days:
         return {}
-    since = _since(days)
-    totals = _totals_of(_read_counters(connection, [(domain, "") for domain in days], since), days)
-    bounds = [bound for domain in since for bound in _bounds_of(domain, totals[domain])]
+    since = _first_days(days)
+    totals = _domain_totals(
+        _read_counters(connection, [(domain, "") for domain in days], since), days
+    )
+    thresholds = [
+        threshold for domain in since for threshold in _thresholds(domain, totals[domain])
+    ]
     values = {
         "names": list(since),
-        "domains": [bound.domain for bound in bounds],
-        "least": [bound.least_ads for bound in bounds],
-        "firsts": [bound.first for bound in bounds],
-        "lasts": [bound.last for bound in bounds],
-        "few": _FEW_ACCOUNTS,
+        "domains": [threshold.domain for threshold in thresholds],
+        "least": [threshold.least_ads for threshold in thresholds],
+        "firsts": [threshold.first for threshold in thresholds],
+        "lasts": [threshold.last for threshold in thresholds],
+        "few": _MAX_UNFILTERED_ACCOUNTS,
     }
-    large = set(map(tuple, connection.execute(_LARGE_ENOUGH, values).all())).difference(reviewed)
-    return _parts_of(_read_counters(connection, large, since), totals)
+    large = set(map(tuple, connection.execute(_SELECT_LARGE_ACCOUNTS, values).all())).difference(
+        reviewed
+    )
+    return _account_fractions(_read_counters(connection, large, since), totals)
 
 
-def _bounds_of(
+def _thresholds(
     domain: str, totals: Mapping[date, Mapping[tuple[date, date], int]]
-) -> Iterator[_Bound]:
-    """Yield a bound for a domain's months, and one for its short spans, which need fewer ads."""
-    spans = [(*span, ads) for then in totals.values() for span, ads in then.items()]
+) -> Iterator[_Threshold]:
+    """Yield one threshold for the 30-day ranges, and one for the short ranges with fewer ads."""
+    spans = [(*span, ads) for ads_by_span in totals.values() for span, ads in ads_by_span.items()]
     months = [(first, last, ads) for first, last, ads in spans if last - first == _MONTH]
-    for alike in filter(None, (months, set(spans).difference(months))):
-        firsts, lasts, counts = zip(*alike, strict=True)
-        yield _Bound(domain, int(LARGE * min(counts)), min(firsts), max(lasts))
+    for group in filter(None, (months, set(spans).difference(months))):
+        firsts, lasts, counts = zip(*group, strict=True)
+        yield _Threshold(domain, int(LARGE * min(counts)), min(firsts), max(lasts))
 
 
-def _since(days: Mapping[str, Collection[date]]) -> Mapping[str, date]:
-    return {domain: min(asked) - _MONTH for domain, asked in days.items()}
+def _first_days(days: Mapping[str, Collection[date]]) -> Mapping[str, date]:
+    return {domain: min(dates) - _MONTH for domain, dates in days.items()}
 
 
-def _totals_of(domains: Sequence[Row[Any]], days: Mapping[str, Collection[date]]) -> _Totals:
+def _domain_totals(domains: Sequence[Row[Any]], days: Mapping[str, Collection[date]]) -> _Totals:
     return {
         counters.domain: {day: _totals_on(counters, day) for day in days[counters.domain]}
         for counters in domains
     }
 
 
-def _parts_of(accounts: Sequence[Row[Any]], totals: _Totals) -> _Parts:
+def _account_fractions(accounts: Sequence[Row[Any]], totals: _Totals) -> _Fractions:
     return {
         (counters.domain, counters.id): {
-            day: [Part(_count_shown(counters, *span), ads) for span, ads in then.items()]
-            for day, then in totals[counters.domain].items()
+            day: [Part(_count_shown(counters, *span), ads) for span, ads in by_span.items()]
+            for day, by_span in totals[counters.domain].items()
         }
         for counters in accounts
     }
@@ -256,18 +285,18 @@ def _read_counters(
         return ()
     domains, ids = map(list, zip(*keys, strict=True))
     values = {"domains": domains, "ids": ids, "since": [since[domain] for domain in domains]}
-    return as_named_tuples(connection.execute(_COUNTERS, values).all())
+    return as_named_tuples(connection.execute(_SELECT_COUNTERS, values).all())
 
 
 def _totals_on(counters: Row[Any], day: date) -> Mapping[tuple[date, date], int]:
-    """Return a domain's ads in the month and in the last counted days up to a day, if any."""
-    counted = min([day, *counters.days[-1:]])
-    spans = (day - _MONTH, day), (max(counted - LAG, day - _MONTH), day)
+    """Return a domain's ads in the 30 days and in the last few days up to `day`, omitting zeros."""
+    last_data_day = min([day, *counters.days[-1:]])
+    spans = (day - _MONTH, day), (max(last_data_day - LAG, day - _MONTH), day)
     return {span: ads for span in spans if (ads := _count_shown(counters, *span)) > 0}
 
 
 def _count_shown(counters: Row[Any], first: date, last: date) -> int:
-    """Return the ads that had not ended before the first day, and had begun by the last."""
+    """Count the ads that had not ended before `first`, and had begun by `last`."""
     days = counters.days
     return int(
         counters.ended[bisect_left(days, first)] - counters.started[bisect_right(days, last)]
@@ -275,9 +304,11 @@ def _count_shown(counters: Row[Any], first: date, last: date) -> int:
 
 
 def _read_names(connection: Connection, keys: Collection[Key]) -> Mapping[Key, str]:
-    """Return the names of those accounts that are not called like their domain."""
+    """Return the names of those accounts that are not named after their domain."""
     ids = [advertiser for _domain, advertiser in keys]
-    names: dict[str, str] = dict(connection.execute(_NAMES, {"ids": ids}).all()) if ids else {}
+    names: dict[str, str] = (
+        dict(connection.execute(_SELECT_NAMES, {"ids": ids}).all()) if ids else {}
+    )
     return {
         (domain, advertiser): plain(names.get(advertiser))
         for domain, advertiser in keys

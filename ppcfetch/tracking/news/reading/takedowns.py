@@ -1,6 +1,7 @@
-"""Takedowns that still last. They stay a domain's headline, however old they are.
+"""Read takedowns, in which almost all of a domain's running ads left Google's archive.
 
-One new ad ends that warning, but brings no removed ad back. So counts ask `read_removal_days`.
+An ongoing takedown stays the domain's headline, however old it is. One new ad ends that warning but
+brings no removed ad back, so code that counts ads uses `read_removal_days` instead.
 """
 
 from collections.abc import Iterable
@@ -13,12 +14,12 @@ from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.tracking.events.kinds import Kind
 from ppcfetch.tracking.news.event import Event
 
-_TAKEDOWNS = planned_once("""
+_SELECT_TAKEDOWNS = planned_once("""
 SELECT domain, day, known_at, id, position, fetch_id, ads FROM takedowns
 WHERE domain = ANY(CAST(:domains AS text[]))
 """)
 
-_REMOVALS = planned_once("""
+_SELECT_REMOVALS = planned_once("""
 SELECT domain, day FROM removals WHERE domain = ANY(CAST(:domains AS text[]))
 """)
 
@@ -27,13 +28,13 @@ def read_removal_days(
     connection: Connection, domains: Iterable[DomainName | str]
 ) -> dict[str, date]:
     """Return the day of each takedown whose ads are still gone. Only ads shown later count."""
-    rows = connection.execute(_REMOVALS, {"domains": list(map(str, domains))})
+    rows = connection.execute(_SELECT_REMOVALS, {"domains": list(map(str, domains))})
     return {row.domain: row.day for row in rows}
 
 
 def read_takedowns(connection: Connection, domains: Iterable[DomainName | str]) -> list[Event]:
-    """Return the event of each of these domains whose ads were taken down and are not back."""
-    rows = connection.execute(_TAKEDOWNS, {"domains": list(map(str, domains))})
+    """Return the events of the domains' ongoing takedowns."""
+    rows = connection.execute(_SELECT_TAKEDOWNS, {"domains": list(map(str, domains))})
     return [
         Event(
             Kind.TAKEN_DOWN,

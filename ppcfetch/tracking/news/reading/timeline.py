@@ -1,4 +1,9 @@
-"""One domain's events: the most important recent ones, and all of a period."""
+"""Read the events for a domain's page: the short *Latest* section, and the paginated *History*.
+
+A *check* is one update of the domain's ads, and a *takedown* the removal of almost all of them from
+Google's archive. `is_rival` means that the viewer follows the domain only as a client's rival, so
+that changes among its advertiser accounts matter less.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -39,8 +44,8 @@ from ppcfetch.tracking.news.rows.ranking import (
 )
 
 _SHORT = 3
-"""Events under *Latest* on the domain's page."""
-_PAGE = 100
+"""The number of rows in the *Latest* section."""
+_PAGE_SIZE = 100
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,8 +63,9 @@ class Timeline:
     active: int
     """The domain's active ads."""
     is_unfinished: bool
+    """Whether background work may still add events."""
     pauses: Sequence[Entry] = ()
-    """The page's rows about a rival's accounts that paused or returned, which are no `entries`."""
+    """The rows about a rival's accounts pausing or returning, listed apart from `entries`."""
 
 
 def read_latest(
@@ -71,48 +77,54 @@ def read_latest(
     marks: Sequence[Event] = (),
     is_rival: bool = False,
 ) -> tuple[Sequence[Event], int]:
-    """Return the most important events of 30 days, and how many others those days have.
+    """Return the rows for *Latest*, and how many other rows the same 30 days have.
 
     The days end with the last check, or `on` a past day. A takedown stays until its ads are back.
-    The biggest event is first, and the newest is among them. Routine new ads are there only if
-    nothing else happened. `is_rival` says that the viewer follows the domain only as a rival.
-    If there is room, the last of the chart's `marks` follows, however old it is.
+    The biggest event comes first, and the newest is included. Routine new ads appear only if
+    nothing else happened. `marks` are the events marked on the chart, such as launches; the latest
+    is added if there is space, however old it is.
     """
-    first = first_of_month_to(as_of_page(page, on).day)
-    span = Span(first_day=first, last_day=on) if on else Span(warned_from=first)
+    first_day = first_of_month_to(as_of_page(page, on).day)
+    span = Span(first_day=first_day, last_day=on) if on else Span(warned_from=first_day)
     events = read_events(connection, [page.domain], span, viewer)
-    is_down = page.as_of is not None and page.as_of.taken_down_on is not None
-    takedowns = read_takedowns(connection, [page.domain]) if is_down else []
-    back_in = max((one.fetch_id for one in events if one.ends_takedown), default=0)
-    events = [one for one in events if one.kind is not Kind.TAKEN_DOWN or one.fetch_id >= back_in]
-    by_id = {one.id: one for one in (*events, *takedowns)}
-    # The page lists its advertisers elsewhere, so for every viewer they rank as they do at a rival.
+    is_taken_down = page.as_of is not None and page.as_of.taken_down_on is not None
+    takedowns = read_takedowns(connection, [page.domain]) if is_taken_down else []
+    # Drop the takedowns from before the last check that found the ads to be back.
+    return_id = max((event.fetch_id for event in events if event.ends_takedown), default=0)
+    events = [
+        event
+        for event in events
+        if event.kind is not Kind.TAKEN_DOWN or event.fetch_id >= return_id
+    ]
+    by_id = {event.id: event for event in (*events, *takedowns)}
+    # The page lists advertisers elsewhere, so rank their events low, as for a rival, and then
+    # restore the viewer's real `is_at_rival`.
     merged = merge(with_clients(by_id.values(), [page.domain]))
     rows = [
         row if row.is_at_rival == is_rival else replace(row, is_at_rival=is_rival) for row in merged
     ]
     rows.sort(key=lambda row: not is_update(row))
-    count = len(rows)
-    rows = [one for one in rows if one.kind is not Kind.NEW_ADS or is_warning(one)] or rows
-    more = count - len(rows[:_SHORT])
-    rows = _with_newest(rows)
-    last = max(marks, key=lambda one: one.day, default=None)
-    if last and last.id not in by_id and last.day <= (on or date.max):
-        is_old = dated_from(last.kind, last.day) < first
-        place = len(rows) if is_old else sum(map(is_update, rows))
-        rows.insert(place, replace(last, is_only_listed=is_old))
+    row_count = len(rows)
+    rows = [row for row in rows if row.kind is not Kind.NEW_ADS or is_warning(row)] or rows
+    omitted_count = row_count - len(rows[:_SHORT])
+    rows = _top_rows_with_newest(rows)
+    last_marker = max(marks, key=lambda marker: marker.day, default=None)
+    if last_marker and last_marker.id not in by_id and last_marker.day <= (on or date.max):
+        is_old = dated_from(last_marker.kind, last_marker.day) < first_day
+        index = len(rows) if is_old else sum(map(is_update, rows))
+        rows.insert(index, replace(last_marker, is_only_listed=is_old))
     rows = [*rows[:1], *by_day(rows[1:_SHORT])]
-    return with_details(connection, rows, ads=SHOWN) if rows else (), more
+    return with_details(connection, rows, ads=SHOWN) if rows else (), omitted_count
 
 
-def _with_newest(ranked: Sequence[Event]) -> list[Event]:
-    """Return the first events. The newest major one takes the last place, but no warning's."""
-    first = list(ranked[:_SHORT])
-    major = (one for one in ranked if not is_minor(one))
-    newest = max(major, key=lambda one: one.day, default=None)
-    if newest and all(one.day < newest.day for one in first) and not is_warning(first[-1]):
-        first[-1] = newest
-    return first
+def _top_rows_with_newest(ranked: Sequence[Event]) -> list[Event]:
+    """Return the top rows. The newest non-minor row replaces the last, unless that is a warning."""
+    top = list(ranked[:_SHORT])
+    major = (row for row in ranked if not is_minor(row))
+    newest = max(major, key=lambda row: row.day, default=None)
+    if newest and all(row.day < newest.day for row in top) and not is_warning(top[-1]):
+        top[-1] = newest
+    return top
 
 
 def read_timeline(
@@ -124,31 +136,35 @@ def read_timeline(
     page: int,
     is_rival: bool = False,
 ) -> Timeline:
-    """Return a page of events, or the nearest page that there is."""
+    """Return one page of *History*. A page number out of range selects the nearest page."""
     span = Span(first_day=period.first, last_day=period.last)
     events = by_day(merge(read_events(connection, [domain], span, viewer), folds_moves=False))
-    pages = max(-(-len(events) // _PAGE), 1)
-    page = min(max(page, 1), pages)
-    ends = period.first or date.min, period.last or date.max
-    earlier, later = read_neighbours(connection, domain, *ends)
+    page_count = max(-(-len(events) // _PAGE_SIZE), 1)  # Rounds up.
+    page = min(max(page, 1), page_count)
+    bounds = period.first or date.min, period.last or date.max
+    earlier, later = read_neighbours(connection, domain, *bounds)
     figures = read_figures(connection, domain, read_as_of(connection, domain))
-    shown, entries, pauses = events[(page - 1) * _PAGE : page * _PAGE], list[Entry](), list[Entry]()
+    shown, entries, pauses = (
+        events[(page - 1) * _PAGE_SIZE : page * _PAGE_SIZE],
+        list[Entry](),
+        list[Entry](),
+    )
     for event, entry in zip(shown, read_entries(connection, shown), strict=True):
         (pauses if is_rival and is_pause_or_return(event) else entries).append(entry)
     return Timeline(
         entries=entries,
         pauses=pauses,
         page=page,
-        pages=pages,
+        pages=page_count,
         earlier=earlier,
         later=later,
         began=read_tracking_began(connection, [domain]).get(domain.name),
-        active=sum(one.active for one in figures.values()),
+        active=sum(counts.active for counts in figures.values()),
         is_unfinished=is_unfinished(connection, [domain]),
     )
 
 
 def read_check_events(connection: Connection, page: DomainPage) -> Sequence[Event]:
-    """Return the news since the oldest of a page's checks was requested."""
+    """Return the news since the oldest check listed on the domain's page was requested."""
     since = min((fetch.asked_at for fetch in page.fetches), default=page.now)
     return read_events(connection, [page.domain], Span(known_after=since))

@@ -1,4 +1,10 @@
-"""How the events around a launch, a stop or a return become one row."""
+"""Fold an act and its side effects into one news row. These are steps of `ranking.merge`.
+
+An *act* is a launch, new format, cutback, stop or return of a domain's ads. A *move* is a change to
+a phrase or offer in the ads. A *takedown* is the removal of almost all ads from Google's archive. A
+row is an `Event`: its `parts` are the merged events, and `under` has the moves listed beneath it,
+such as the new offers of a launch.
+"""
 
 from collections import defaultdict
 from collections.abc import Sequence
@@ -13,30 +19,30 @@ from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.rows.move_rows import biggest_first
 from ppcfetch.verdicts import Verdict
 
-_CONFIRMED_WITHIN = timedelta(days=14)
+_TAKEDOWN_LOOKBACK = timedelta(days=14)
 """A takedown is dated by the check that confirms it, so its ads were last seen earlier."""
 
 
 @dataclass(frozen=True, slots=True)
 class ActWindow:
-    """Which moves stand under an act: the beginnings, or the endings, of some days."""
+    """Selects an act's moves: the phrases that began in a date range, or ended if `of_endings`."""
 
     act_id: int
     first: date
     last: date
     of_endings: bool
     only_ads: Sequence[str] | None = None
-    """The examples of a launch without text ads, so that it takes no text ad's offer."""
+    """For a launch without text ads, its example ad IDs, so that no text ad's offer is included."""
 
     def includes(self, event: Event) -> bool:
-        """Return whether a move came with the act. A replaced price is an act of its own."""
+        """Return whether a move came with the act. A replaced price is always separate news."""
         move = event.move
         return (
             move is not None
             and (not move.old_topic or move.kind is MoveKind.ALSO_ADVERTISED)
             and self.of_endings == (event.away_since is not None)
             and self.first <= (event.away_since or event.day) <= self.last
-            and (self.only_ads is None or any(one in self.only_ads for one in event.creative_ids))
+            and (self.only_ads is None or any(ad in self.only_ads for ad in event.creative_ids))
         )
 
 
@@ -46,10 +52,10 @@ def is_of_others(event: Event) -> bool:
 
 
 def window_of(event: Event) -> ActWindow | None:
-    """Return which moves stand under a takedown, a stop or an act of the owner; otherwise None."""
+    """Return the `ActWindow` of a takedown, a stop or an act of the domain's owner; else None."""
     if event.kind in {Kind.TAKEN_DOWN, Kind.ADS_STOPPED}:
-        days = LAG if event.act else _CONFIRMED_WITHIN
-        return ActWindow(event.id, event.day - days, event.day, of_endings=True)
+        lookback = LAG if event.act else _TAKEDOWN_LOOKBACK
+        return ActWindow(event.id, event.day - lookback, event.day, of_endings=True)
     if event.act is None or not event.is_owners:
         return None
     is_fall, formats = event.kind in FALLS, event.act.started
@@ -58,95 +64,107 @@ def window_of(event: Event) -> ActWindow | None:
 
 
 def without_launching_accounts(events: list[Event]) -> list[Event]:
-    """Return the events, without the arrival of the account that launched a rival's first ads."""
-    first = {
-        (one.domain, one.advertiser_id)
-        for one in events
-        if one.act and one.is_owners and not one.act.before
+    """Drop the "new advertiser" event of an account that launched a rival's first ads."""
+    launchers = {
+        (event.domain, event.advertiser_id)
+        for event in events
+        if event.act and event.is_owners and not event.act.before
     }
 
     def has_launched(event: Event) -> bool:
         is_new = event.kind is Kind.ADVERTISER_ACTIVE and event.verdict is None
-        return is_new and event.is_at_rival and (event.domain, event.advertiser_id) in first
+        return is_new and event.is_at_rival and (event.domain, event.advertiser_id) in launchers
 
-    return [one for one in events if not has_launched(one)] if first else events
+    return [event for event in events if not has_launched(event)] if launchers else events
 
 
 def fold_payers(rows: Sequence[Event]) -> list[Event]:
-    """Return the rows, with one for another account's new ads and for its arrival or warning.
+    """Merge a third-party advertiser's launch or return with the row of its arrival or warning.
 
-    A warning keeps its row, and so does a newcomer whom the viewer is asked to review.
+    At a rival, the act leads the merged row, unless the other row is a warning. Elsewhere the other
+    row always leads, because the viewer is asked to review new advertisers.
     """
+    # The earliest such act of each advertiser.
     acts = {
-        (one.domain, one.advertiser_id): one
-        for one in sorted(rows, key=lambda one: one.day, reverse=True)
-        if is_of_others(one) and one.kind not in FALLS
+        (row.domain, row.advertiser_id): row
+        for row in sorted(rows, key=lambda row: row.day, reverse=True)
+        if is_of_others(row) and row.kind not in FALLS
     }
-    joined, folded = dict[int, Event](), set[int]()
+    replacements, absorbed = dict[int, Event](), set[int]()
     for row in rows if acts else ():
         act = acts.get((row.domain, row.advertiser_id))
-        if act is None or id(act) in folded or id(act) in joined or not _came_with(act, row):
+        if (
+            act is None
+            or id(act) in absorbed
+            or id(act) in replacements
+            or not _reports_same_ads(act, row)
+        ):
             continue
-        first, second = (act, row) if row.is_at_rival and not _warns(row) else (row, act)
-        joined[id(first)] = replace(first, parts=[*(first.parts or [first]), *second.members])
-        folded.add(id(second))
-    return [joined.get(id(one), one) for one in rows if id(one) not in folded]
+        lead, other = (act, row) if row.is_at_rival and not _is_warning(row) else (row, act)
+        replacements[id(lead)] = replace(lead, parts=[*(lead.parts or [lead]), *other.members])
+        absorbed.add(id(other))
+    return [replacements.get(id(row), row) for row in rows if id(row) not in absorbed]
 
 
-def _warns(row: Event) -> bool:
+def _is_warning(row: Event) -> bool:
     return row.verdict is Verdict.OTHER
 
 
-def _came_with(act: Event, row: Event) -> bool:
-    """Return whether the row of an act's payer tells of the same ads."""
-    is_told = row.kind is Kind.ADVERTISER_ACTIVE or (row.kind is Kind.NEW_ADS and _warns(row))
-    return is_told and any(abs(one.day - act.day) <= RECENT for one in row.members)
+def _reports_same_ads(act: Event, row: Event) -> bool:
+    """Return whether a row is an arrival or a warning within a week of its advertiser's act."""
+    is_candidate = row.kind is Kind.ADVERTISER_ACTIVE or (
+        row.kind is Kind.NEW_ADS and _is_warning(row)
+    )
+    return is_candidate and any(abs(event.day - act.day) <= RECENT for event in row.members)
 
 
 def fold_stops(rows: Sequence[Event]) -> list[Event]:
-    """Return the rows, with a stop as a part of the takedown that has followed it."""
-    stops = {one.domain: one for one in rows if one.kind is Kind.ADS_STOPPED and not one.resumed_on}
-    joined = {
-        one.id: replace(one, parts=[one, stop])
-        for one in rows
-        if one.kind is Kind.TAKEN_DOWN and (stop := stops.get(one.domain))
-        if stop.day <= one.day <= stop.day + ACTIVE
+    """Merge an ongoing stop into a takedown that followed within 30 days."""
+    stops = {row.domain: row for row in rows if row.kind is Kind.ADS_STOPPED and not row.resumed_on}
+    takedowns = {
+        row.id: replace(row, parts=[row, stop])
+        for row in rows
+        if row.kind is Kind.TAKEN_DOWN and (stop := stops.get(row.domain))
+        if stop.day <= row.day <= stop.day + ACTIVE
     }
-    folded = {one.parts[1].id for one in joined.values()}
-    return [joined.get(one.id, one) for one in rows if one.id not in folded]
+    stop_ids = {row.parts[1].id for row in takedowns.values()}
+    return [takedowns.get(row.id, row) for row in rows if row.id not in stop_ids]
 
 
 def put_under_acts(rows: Sequence[Event]) -> list[Event]:
-    """Return the rows, with offers and messages under their launch and endings under their stop."""
+    """Group new offers and phrases under their launch, and ended ones under their stop."""
     windows = defaultdict[str, list[tuple[ActWindow, int]]](list)
-    for row in (one for one in rows if one.move is None):
-        own = filter(None, map(window_of, row.parts or (row,)))
-        windows[row.domain.name] += [(days, row.id) for days in own]
-    under = defaultdict[int | None, list[Event]](list)
+    for row in (row for row in rows if row.move is None):
+        row_windows = filter(None, map(window_of, row.parts or (row,)))
+        windows[row.domain.name] += [(window, row.id) for window in row_windows]
+    # The key None collects the rows that stay at the top level.
+    rows_by_parent = defaultdict[int | None, list[Event]](list)
     for row in rows:
-        under[_act_above(row, windows[row.domain.name])].append(row)
+        rows_by_parent[_parent_act_id(row, windows[row.domain.name])].append(row)
     return [
         replace(
-            one,
-            under=biggest_first(under[one.id]),
-            more_under=sum(part.more_under for part in one.parts or (one,)),
+            row,
+            under=biggest_first(rows_by_parent[row.id]),
+            more_under=sum(part.more_under for part in row.parts or (row,)),
         )
-        if one.id in under
-        else one
-        for one in under[None]
+        if row.id in rows_by_parent
+        else row
+        for row in rows_by_parent[None]
     ]
 
 
-def _act_above(row: Event, windows: Sequence[tuple[ActWindow, int]]) -> int | None:
+def _parent_act_id(row: Event, windows: Sequence[tuple[ActWindow, int]]) -> int | None:
+    """Return the ID of the act to group a row of moves under, or None."""
     if not (windows and row.move and row.is_owners) or row.move.is_minor:
         return None
-    major = [one for one in row.members if one.move and not one.move.is_minor]
-    moves = [one for one in major if not one.away_since] or major
-    return max((act for days, act in windows if all(map(days.includes, moves))), default=None)
+    major = [event for event in row.members if event.move and not event.move.is_minor]
+    # An offer that both began and ended is placed by its beginning.
+    moves = [event for event in major if not event.away_since] or major
+    return max((act for window, act in windows if all(map(window.includes, moves))), default=None)
 
 
 def fold_corrections(events: list[Event]) -> list[Event]:
-    """Return the events, with one row for a false stop's correction and the cutback that it was."""
+    """If one check finds that a reported stop was really a cutback, keep only the cutback's row."""
     corrected = {(event.domain, event.fetch_id) for event in events if event.is_correction}
     if not corrected:
         return events
@@ -156,32 +174,41 @@ def fold_corrections(events: list[Event]) -> list[Event]:
         else event
         for event in events
     ]
-    told = {(row.domain, row.fetch_id) for row in rows if row.replaces_stop}
-    return [row for row in rows if not (row.is_correction and (row.domain, row.fetch_id) in told)]
+    replaced = {(row.domain, row.fetch_id) for row in rows if row.replaces_stop}
+    return [
+        row for row in rows if not (row.is_correction and (row.domain, row.fetch_id) in replaced)
+    ]
 
 
 def fold_returns(events: list[Event]) -> list[Event]:
-    """Return the events, without those that another row of the same return stands for.
+    """Merge the events around a domain's return to advertising.
 
-    A return stands for the own accounts that came back with it, and a launch in its first week
-    stands for the return. The stop before it gets `resumed_on`, which makes it rank lower.
+    The return replaces the events of own accounts that came back with it. A launch in its first
+    week absorbs the return. The preceding stop gets `resumed_on`, which lowers its rank.
     """
     returns = defaultdict[str, list[Event]](list)
-    for one in sorted((one for one in events if one.kind is Kind.ADS_RESUMED), key=lambda e: e.day):
-        returns[one.domain.name].append(one)
+    for event in sorted(
+        (event for event in events if event.kind is Kind.ADS_RESUMED), key=lambda e: e.day
+    ):
+        returns[event.domain.name].append(event)
     if not returns:
         return events
-    rows = [row for one in events if (row := _row_of(one, returns[one.domain.name]))]
-    folded = {part.id for one in rows if one.kind is Kind.ADS_LAUNCHED for part in one.parts[1:]}
-    return [one for one in rows if one.id not in folded]
+    rows = [row for event in events if (row := _apply_returns(event, returns[event.domain.name]))]
+    absorbed_ids = {
+        part.id for row in rows if row.kind is Kind.ADS_LAUNCHED for part in row.parts[1:]
+    }
+    return [row for row in rows if row.id not in absorbed_ids]
 
 
-def _row_of(event: Event, returns: list[Event]) -> Event | None:
+def _apply_returns(event: Event, returns: list[Event]) -> Event | None:
+    """Apply the rules of `fold_returns` to one event. None means that the event is dropped."""
     if event.kind is Kind.ADS_STOPPED:
-        later = (one.day for one in returns if one.day > event.day)
-        return replace(event, resumed_on=next(later, None))
-    back = next((one for one in returns if one.day <= event.day < one.day + RECENT), None)
-    if back and event.kind is Kind.ADS_LAUNCHED and not back.is_correction:
-        return replace(event, parts=[event, back])
+        return_days = (resumed.day for resumed in returns if resumed.day > event.day)
+        return replace(event, resumed_on=next(return_days, None))
+    comeback = next(
+        (resumed for resumed in returns if resumed.day <= event.day < resumed.day + RECENT), None
+    )
+    if comeback and event.kind is Kind.ADS_LAUNCHED and not comeback.is_correction:
+        return replace(event, parts=[event, comeback])
     is_back = event.kind is Kind.ADVERTISER_ACTIVE and event.away_since is not None
-    return None if back and is_back and event.verdict is Verdict.OWN else event
+    return None if comeback and is_back and event.verdict is Verdict.OWN else event

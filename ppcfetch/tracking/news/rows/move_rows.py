@@ -1,4 +1,10 @@
-"""How many moves become one row: one cut in 42 towns, or all the changes of a product feed."""
+"""Fold similar moves into one news row. These are steps of `ranking.merge`.
+
+A *move* is a change to a phrase or offer in a domain's ads. One price cut may appear in 42
+*wordings* ("Tents in Leeds $60", "Tents in York $60"), and a product feed changes many prices a
+day; each case should be one row. A row is an `Event` with the merged events as its `parts`. *Reach*
+is a move's size times the fraction of ads affected.
+"""
 
 from collections import defaultdict
 from collections.abc import Hashable, Iterable, Iterator, Sequence
@@ -14,103 +20,109 @@ from ppcfetch.tracking.phrases.moves import MANY, Move, MoveKind
 
 
 def fold_wordings(events: Sequence[Event]) -> Iterator[Event]:
-    """Yield the events, with one row for the same story in several wordings."""
-    changes, rows = number_changes(events), defaultdict[Hashable, list[Event]](list)
-    for event in join_steps(_without_known_spreads(events)):
+    """Yield the events, merging moves that make the same change in different wordings."""
+    change_ids, groups = number_changes(events), defaultdict[Hashable, list[Event]](list)
+    for event in join_steps(_without_redundant_spreads(events)):
         move, steps = event.move, event.steps or (event,)
         if move is None or event.parts:
             yield event
             continue
-        key: Hashable = next((changes[one.id] for one in steps if one.id in changes), None)
+        # Group a changed amount by its change ID, an ending by its last day (`away_since`), and any
+        # other move by its family of similar phrases or its topic.
+        key: Hashable = next((change_ids[step.id] for step in steps if step.id in change_ids), None)
         if key is None and event.away_since:
             key = move.kind, event.away_since
         elif key is None:
             key = move.family or move.topic, move.old_topic, event.latest.away_since
-        rows[event.domain.name, event.is_owners, key].append(event)
-    for own in rows.values():
-        yield _as_one_row(own) if own[1:] else own[0]
+        groups[event.domain.name, event.is_owners, key].append(event)
+    for group in groups.values():
+        yield _as_one_row(group) if group[1:] else group[0]
 
 
 def fold_price_feeds(rows: Iterable[Event]) -> Iterator[Event]:
-    """Yield the rows, with a domain's many price changes of little reach as one."""
+    """Yield the rows, summarising a domain's price changes of little reach if there are many."""
     feeds = defaultdict[tuple[str, bool], list[Event]](list)
     for row in rows:
         if row.move and row.move.changes_price and has_little_reach(row):
             feeds[row.domain.name, row.is_owners].append(row)
         else:
             yield row
-    for own in feeds.values():
-        moves = (one for row in own for one in row.members)
-        changes = biggest_first(one for one in moves if one.move and one.move.changes_price)
-        first = changes[0]
-        if first.move is None or (len(own) < MANY and not any(one.unread for one in changes)):
-            yield from own
+    for group in feeds.values():
+        moves = (event for row in group for event in row.members)
+        changes = biggest_first(event for event in moves if event.move and event.move.changes_price)
+        top = changes[0]
+        if top.move is None or (len(group) < MANY and not any(event.unread for event in changes)):
+            yield from group
             continue
-        move = replace(first.move, kind=MoveKind.SMALL_CHANGES, old_phrase_id=None)
+        move = replace(top.move, kind=MoveKind.SMALL_CHANGES, old_phrase_id=None)
         yield replace(_as_one_row(changes), move=move)
 
 
 def fold_earlier_phrases(events: Iterable[Event]) -> Iterator[Event]:
-    """Yield the events, with each domain's minor moves of phrases that no check saw as one."""
-    earlier = defaultdict[tuple[str, bool], list[Event]](list)
-    for one in events:
-        if one.move and one.move.is_minor and not one.is_offer and one.position is None:
-            earlier[one.domain.name, one.is_owners].append(one)
+    """Yield the events, summarising a domain's backfilled minor moves, except offers, if many."""
+    backfilled = defaultdict[tuple[str, bool], list[Event]](list)
+    for event in events:
+        if event.move and event.move.is_minor and not event.is_offer and event.position is None:
+            backfilled[event.domain.name, event.is_owners].append(event)
         else:
-            yield one
-    for own in earlier.values():
-        if len(own) < MANY:
-            yield from own
+            yield event
+    for group in backfilled.values():
+        if len(group) < MANY:
+            yield from group
             continue
-        first, *_ = parts = biggest_first(own)
+        first, *_ = parts = biggest_first(group)
         move = first.move and Move(MoveKind.EARLIER_PHRASES, first.move.phrase_id, first.move.topic)
-        day = max(one.day for one in own)
+        day = max(event.day for event in group)
         yield replace(
             first, kind=Kind.WORDING_NEW, parts=parts, move=move, day=day, away_since=None
         )
 
 
 def without_doubted_parts(row: Event) -> Event:
-    """Return a confirmed row without its unconfirmed wordings, for readers who get no doubts."""
-    certain = [one for one in row.parts if not one.is_doubted]
-    if row.is_doubted or len(certain) == len(row.parts):
+    """Drop the unconfirmed parts of a confirmed row, for reports that show only certain facts."""
+    confirmed = [part for part in row.parts if not part.is_doubted]
+    if row.is_doubted or len(confirmed) == len(row.parts):
         return row
-    return replace(_as_one_row(certain), move=row.move)
+    return replace(_as_one_row(confirmed), move=row.move)
 
 
 def biggest_first(moves: Iterable[Event]) -> list[Event]:
-    """Return the members of a row with the one to quote first: certain, and of most reach."""
+    """Sort moves with the best to quote first: not minor, confirmed, and of the greatest reach."""
 
-    def order(one: Event) -> tuple[bool, bool, float, int, int]:
-        is_minor = one.move is not None and one.move.is_minor
-        return is_minor, one.is_doubted, -reach_of(one), -one.ads, one.id
+    def sort_key(event: Event) -> tuple[bool, bool, float, int, int]:
+        is_minor = event.move is not None and event.move.is_minor
+        return is_minor, event.is_doubted, -reach_of(event), -event.ads, event.id
 
-    return sorted(moves, key=order)
+    return sorted(moves, key=sort_key)
 
 
-def _without_known_spreads(events: Sequence[Event]) -> Sequence[Event]:
-    """Return the events, without an offer's spread if the offer's own row counts those ads."""
-    spreads = [one for one in events if one.move and one.move.kind is MoveKind.OFFER_SPREAD]
+def _without_redundant_spreads(events: Sequence[Event]) -> Sequence[Event]:
+    """Drop "offer is in more ads" events within a week of the offer's row, which has those ads."""
+    spreads = [event for event in events if event.move and event.move.kind is MoveKind.OFFER_SPREAD]
     if not spreads:
         return events
-    begun = {
-        (one.domain, one.move.topic): one.day
-        for one in events
-        if one.move and one.move.level and one.move.kind is not MoveKind.OFFER_SPREAD
-        if not has_little_reach(one)
+    start_days = {
+        (event.domain, event.move.topic): event.day
+        for event in events
+        if event.move and event.move.level and event.move.kind is not MoveKind.OFFER_SPREAD
+        if not has_little_reach(event)
     }
-    known = {
-        one.id
-        for one in spreads
-        if one.move and abs(one.day - begun.get((one.domain, one.move.topic), date.min)) <= RECENT
+    redundant_ids = {
+        event.id
+        for event in spreads
+        if event.move
+        and abs(event.day - start_days.get((event.domain, event.move.topic), date.min)) <= RECENT
     }
-    return [one for one in events if one.id not in known]
+    return [event for event in events if event.id not in redundant_ids]
 
 
 def _as_one_row(members: Sequence[Event]) -> Event:
+    """Merge moves into a row that is led by the biggest, counting each ad once."""
     parts = biggest_first(members)
-    named = {key for one in parts for key in one.ad_keys}
-    # An event names only its first ads. Wordings that share those are taken to share the rest.
-    unnamed = {tuple(one.creative_ids) or one.id: one.ads - len(one.creative_ids) for one in parts}
+    named = {key for part in parts for key in part.ad_keys}
+    # An event stores only its first ad IDs. Assume that events with equal IDs share the others too.
+    unnamed = {
+        tuple(part.creative_ids) or part.id: part.ads - len(part.creative_ids) for part in parts
+    }
     ads = len(named) + sum(unnamed.values())
-    return replace(parts[0], parts=parts, ads=ads, known_at=max(one.known_at for one in parts))
+    return replace(parts[0], parts=parts, ads=ads, known_at=max(part.known_at for part in parts))

@@ -1,4 +1,13 @@
-"""Which events matter most, and which are told together. Every reader uses this order."""
+"""Merge related events into news rows and rank them, for all pages, notifications and reports.
+
+Rows are ordered by `Weight`, where *lower* is more urgent, and then by *reach*, a change's size
+times the fraction of ads affected. An *act* is a launch, stop or similar change in the number of
+ads; a *move* is a change to a phrase or offer; an *arrival* is an advertiser becoming active; a
+*takedown* is the removal of almost all ads from Google's archive.
+
+The order depends on the viewer, who follows a domain as a client or as a rival, and whose *verdict*
+says whether an advertiser is the domain's own account, a partner or "somebody else".
+"""
 
 from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Sequence
@@ -33,16 +42,16 @@ _Key = TypeVar("_Key", bound=Hashable)
 
 
 WARNS = Verdict.OTHER
-"""The verdict that makes a paying advertiser a warning: in events, and in the rows of tables."""
+"""The verdict that turns an advertiser into a warning, both in news and in tables."""
 BIGGEST = 3
-"""The rows that a rival gets. The rest is counted."""
+"""The maximum number of rows shown for a rival. Further rows are only counted."""
 
-_PAYING = frozenset({Kind.ADVERTISER_ACTIVE, Kind.NEW_ADS, Kind.BRAND})
+_ADVERTISING_KINDS = frozenset({Kind.ADVERTISER_ACTIVE, Kind.NEW_ADS, Kind.BRAND})
 
 
 def weigh(event: Event) -> Weight:
-    """Return how much an event matters to the viewer whose verdict it has."""
-    if event.verdict is WARNS and event.kind in _PAYING:
+    """Return an event's urgency for the viewer for whom it was loaded."""
+    if event.verdict is WARNS and event.kind in _ADVERTISING_KINDS:
         return Weight.SOMEBODY_ELSE
     if event.parts and event.parts[-1].finding:
         return weigh(event.parts[-1])
@@ -52,17 +61,17 @@ def weigh(event: Event) -> Weight:
         return Weight.UNREVIEWED_ADVERTISER
     if event.is_offer and event.kind is Kind.WORDING_NEW and event.move is None:
         return Weight.NEW_OFFER
-    return min(one.row.weight for one in event.steps or (event,))
+    return min(step.row.weight for step in event.steps or (event,))
 
 
 def is_minor(event: Event) -> bool:
-    """Return whether a row has little reach, is doubtful, is a reseller's, or is known."""
+    """Return whether a row is unimportant: small, uncertain, a reseller's or already known."""
     if event.finding:
         return False
-    if event.is_known and all(one.is_known for one in (*event.members, *event.under)):
+    if event.is_known and all(member.is_known for member in (*event.members, *event.under)):
         return True
     if event.move is None:
-        return _is_bookkeeping(event)
+        return _is_account_reshuffle(event)
     return event.move.is_minor or not event.is_owners or has_little_reach(event)
 
 
@@ -76,45 +85,46 @@ def is_pause_or_return(event: Event) -> bool:
 
 
 def is_feed(event: Event) -> bool:
-    """Return whether an event stands for many small price moves, as a product feed makes them."""
+    """Return whether a row summarises many small price changes, as from a product feed."""
     return event.move is not None and event.move.kind is MoveKind.SMALL_CHANGES
 
 
 def is_summary(event: Event) -> bool:
-    """Return whether an event stands for many moves, and quotes one only as an example."""
+    """Return whether a row summarises many moves, and quotes one only as an example."""
     return is_feed(event) or (
         event.move is not None and event.move.kind is MoveKind.EARLIER_PHRASES
     )
 
 
 def is_warning(event: Event) -> bool:
-    """Return whether somebody should look at it today."""
+    """Return whether an event is urgent: somebody else's ads, use of a brand, or a takedown."""
     return weigh(event) <= Weight.TAKEDOWN
 
 
 def with_clients(events: Iterable[Event], rivals: Collection[DomainName]) -> list[Event]:
-    """Return the events, with the warnings and strangers marked that are not at a rival.
+    """Set `is_at_rival` at rivals, and elsewhere `concerns_client` on events that need attention.
 
-    `rank` puts those before anything that a rival did, also before a rival's takedown.
+    Those are warnings and unreviewed advertisers. `rank` puts them before anything that a rival
+    did, even before a rival's takedown.
     """
 
     def concerns_client(event: Event) -> bool:
         if event.move:
             return False
-        is_stranger = weigh(event) is Weight.UNREVIEWED_ADVERTISER
-        return is_warning(event) or (is_stranger and not event.domain.advertiser_id)
+        is_unreviewed = weigh(event) is Weight.UNREVIEWED_ADVERTISER
+        return is_warning(event) or (is_unreviewed and not event.domain.advertiser_id)
 
-    def marked(event: Event) -> Event:
+    def with_flags(event: Event) -> Event:
         if event.domain in rivals and event.kind is not Kind.BRAND:
-            is_lesser = event.row.weight in {Weight.OTHER, Weight.ROUTINE}
-            return event if is_lesser else replace(event, is_at_rival=True)
+            is_unimportant = event.row.weight in {Weight.OTHER, Weight.ROUTINE}
+            return event if is_unimportant else replace(event, is_at_rival=True)
         return replace(event, concerns_client=True) if concerns_client(event) else event
 
-    return list(map(marked, events))
+    return list(map(with_flags, events))
 
 
 def is_routine(event: Event) -> bool:
-    """Return whether it reports only new ads that are no warning."""
+    """Return whether an event only reports new ads, and is not a warning."""
     return weigh(event) is Weight.ROUTINE
 
 
@@ -124,30 +134,37 @@ def rank(events: Iterable[Event]) -> list[Event]:
     Of the advertisers that are somebody else, the newcomers lead, the latest first.
     """
 
-    def order(one: Event) -> tuple[object, ...]:
-        weight, age = weigh(one), -one.day.toordinal()
-        is_newcomer = one.kind is Kind.ADVERTISER_ACTIVE and one.away_since is None
-        lead = age if is_newcomer and weight is Weight.SOMEBODY_ELSE else -reach_of(one)
-        urgency = not one.concerns_client, *_tier(one, weight), bool(one.is_doubted and one.move)
-        return *urgency, lead, weight, -one.ads, age, one.domain.name, one.id
+    def sort_key(event: Event) -> tuple[object, ...]:
+        weight, age = weigh(event), -event.day.toordinal()
+        is_newcomer = event.kind is Kind.ADVERTISER_ACTIVE and event.away_since is None
+        priority = age if is_newcomer and weight is Weight.SOMEBODY_ELSE else -reach_of(event)
+        urgency = (
+            not event.concerns_client,
+            *_tier(event, weight),
+            bool(event.is_doubted and event.move),
+        )
+        return *urgency, priority, weight, -event.ads, age, event.domain.name, event.id
 
-    return sorted(events, key=order)
+    return sorted(events, key=sort_key)
 
 
 def merge(events: Iterable[Event], *, folds_moves: bool = True) -> list[Event]:
-    """Return the events ranked, with the new ads of all days and checks put together.
+    """Fold related events into rows, and return the rows ranked.
 
-    New ads go with the arrival that brought them, or with their advertiser if it is somebody else.
-    The rest become one event for each domain.
-    Ads that are back stand for the advertisers that returned with them.
-    If it `folds_moves`, one act becomes one row; see `move_rows` and `act_rows`.
-    The minor moves of phrases that no check saw, as before tracking began, are always one event.
-    What a stop explains is left out, and so is what a return does; see `act_rows`.
-    Merge before `selection.with_details`, and only once, as `read_ranked_news` does.
+    - New ads join their advertiser's arrival, or get a row per advertiser that is somebody else.
+      All other new ads become one row per domain.
+    - The end of a takedown absorbs the advertisers that returned with it.
+    - With `folds_moves`, all events of one change become one row; see `move_rows` and `act_rows`.
+    - Backfilled minor moves are summarised even without `folds_moves`.
+    - Events that a stop or a return implies are dropped; see `act_rows`.
+
+    Call this only once, and before `selection.with_details`, as `read_ranked_news` does.
     """
     events = fold_returns(fold_corrections(list(events)))
     events = without_launching_accounts(events) if folds_moves else events
-    latest_first = sorted(_merge_returns(events), key=lambda one: (one.day, one.id), reverse=True)
+    latest_first = sorted(
+        _fold_takedown_ends(events), key=lambda event: (event.day, event.id), reverse=True
+    )
     arrivals: dict[tuple[str, str | None], list[Event]] = {}
     new_ads: dict[tuple[str, str | None], list[Event]] = defaultdict(list)
     merged = []
@@ -167,41 +184,41 @@ def merge(events: Iterable[Event], *, folds_moves: bool = True) -> list[Event]:
     merged = list(fold_earlier_phrases(merged))
     if folds_moves:
         merged = list(fold_price_feeds(put_under_acts(list(fold_wordings(fold_stops(merged))))))
-    merged = [one for one in merged if (one.move and not folds_moves) or not _is_explained(one)]
-    merged += map(_together, (*arrivals.values(), *new_ads.values()))
+    merged = [row for row in merged if (row.move and not folds_moves) or not _is_explained(row)]
+    merged += map(_merge_new_ads, (*arrivals.values(), *new_ads.values()))
     return rank(_fold_findings(fold_payers(merged)) if folds_moves else merged)
 
 
 def set_aside(ranked: Sequence[Event]) -> tuple[list[Event], list[Event]]:
-    """Return the events that get a row, and the minor changes that are only counted."""
+    """Split rows into (rows to show, minor changes that are only counted)."""
     return list(filterfalse(is_minor, ranked)), list(filter(is_minor, ranked))
 
 
 def is_update(row: Event) -> bool:
-    """Return whether a row counts in a subject and in the inbox: neither minor nor only new ads."""
+    """Return whether a row counts as an update in e-mail subjects and in the inbox."""
     return not (is_minor(row) or is_routine(row))
 
 
 def split_biggest(ranked: Iterable[Event]) -> tuple[list[Event], list[Event]]:
-    """Return each domain's three biggest updates, and its further ones.
+    """Split updates into (each domain's three biggest, all others).
 
-    Warnings and a client's new advertisers are always among the first, and take no place.
+    Warnings and a client's new advertisers are always in the first list, on top of the three.
     """
-    first, further, used = list[Event](), list[Event](), Counter[str]()
+    top, overflow, counts = list[Event](), list[Event](), Counter[str]()
     for row in filter(is_update, ranked):
         is_limited = _tier(row, weigh(row))[0] >= Weight.CHANGED
-        used[row.domain.name] += is_limited
-        (further if is_limited and used[row.domain.name] > BIGGEST else first).append(row)
-    return first, further
+        counts[row.domain.name] += is_limited
+        (overflow if is_limited and counts[row.domain.name] > BIGGEST else top).append(row)
+    return top, overflow
 
 
 def biggest_move(events: Iterable[Event]) -> Event | None:
-    """Return the move or act that a page opens with, if any is not minor."""
+    """Return the top non-minor move or act, for the opening sentence of a page."""
     return next(iter(rank(filter(_is_major, events))), None)
 
 
 def group(ranked: Iterable[Event], key: Callable[[Event], _Key]) -> dict[_Key, list[Event]]:
-    """Return ranked events in groups, such as domains or lists, the group with the worst first."""
+    """Group ranked events by `key`, keeping their order, so that the most urgent group is first."""
     groups: dict[_Key, list[Event]] = {}
     for event in ranked:
         groups.setdefault(key(event), []).append(event)
@@ -213,10 +230,10 @@ def _is_major(event: Event) -> bool:
 
 
 def _is_explained(row: Event) -> bool:
-    return not row.steps and all(one.is_explained for one in row.parts or (row,))
+    return not row.steps and all(part.is_explained for part in row.parts or (row,))
 
 
-def _is_bookkeeping(event: Event) -> bool:
+def _is_account_reshuffle(event: Event) -> bool:
     """Return whether a domain only spreads its ads differently over its accounts."""
     if event.is_at_rival and is_pause_or_return(event):
         return not any(part.finding for part in event.parts)
@@ -227,79 +244,90 @@ def _is_bookkeeping(event: Event) -> bool:
 
 
 def _tier(event: Event, weight: Weight) -> tuple[Weight, bool]:
-    """Return what orders rows before their reach does. A client knows its own acts already."""
+    """Return the sort key that precedes reach: (weight class, whether to rank last in it).
+
+    Acts, moves and a rival's new advertisers share one class, so that they compete by reach. Rivals
+    come first in that class, because a client already knows what it did itself.
+    """
     is_rivals_account = event.is_at_rival and event.kind is Kind.ADVERTISER_ACTIVE
-    first = Weight.UNREVIEWED_ADVERTISER if is_rivals_account else Weight.CHANGED
-    if first <= weight < Weight.OTHER:
+    min_weight = Weight.UNREVIEWED_ADVERTISER if is_rivals_account else Weight.CHANGED
+    if min_weight <= weight < Weight.OTHER:
         return Weight.CHANGED, not event.is_at_rival
     return weight, False
 
 
 def _fold_findings(rows: Sequence[Event]) -> Sequence[Event]:
-    """Return the rows, with one for a stranger who both pays for a domain and uses its brand."""
-    found = {
-        (one.domain, one.finding.target.name): one
-        for one in rows
-        if one.finding and not one.finding.quotation
+    """Merge the two rows of a third party that both advertises a domain and uses its brand."""
+    findings = {
+        (row.domain, row.finding.target.name): row
+        for row in rows
+        if row.finding and not row.finding.quotation
     }
-    if not found:
+    if not findings:
         return rows
-    joined, taken = [], set()
+    merged, absorbed = [], set()
     for row in rows:
         pays = row.kind is Kind.ADVERTISER_ACTIVE or (row.kind is Kind.NEW_ADS and is_warning(row))
-        finding = found.pop((row.domain, row.advertiser_id or ""), None) if pays else None
-        taken.add(id(finding))
-        joined.append(replace(row, parts=[*(row.parts or [row]), finding]) if finding else row)
-    return [one for one in joined if id(one) not in taken]
+        finding = findings.pop((row.domain, row.advertiser_id or ""), None) if pays else None
+        absorbed.add(id(finding))
+        merged.append(replace(row, parts=[*(row.parts or [row]), finding]) if finding else row)
+    return [row for row in merged if id(row) not in absorbed]
 
 
-def _merge_returns(events: Iterable[Event]) -> Iterator[Event]:
-    """Yield the events, with advertisers that only a takedown had paused as parts of its end."""
-    for own in group(events, lambda one: (one.domain.name, one.fetch_id)).values():
-        back = next((one for one in own if one.ends_takedown), None)
-        if back is None:
-            yield from own
+def _fold_takedown_ends(events: Iterable[Event]) -> Iterator[Event]:
+    """Yield the events, folding advertisers that return after a takedown into its end event."""
+    for check_events in group(events, lambda event: (event.domain.name, event.fetch_id)).values():
+        end = next((event for event in check_events if event.ends_takedown), None)
+        if end is None:
+            yield from check_events
             continue
-        returned = [one for one in own if _has_returned_with(back, one)]
-        yield replace(back, parts=[back, *returned]) if returned else back
-        yield from (one for one in own if one is not back and not _has_returned_with(back, one))
+        returned = [event for event in check_events if _has_returned_with(end, event)]
+        yield replace(end, parts=[end, *returned]) if returned else end
+        yield from (
+            event
+            for event in check_events
+            if event is not end and not _has_returned_with(end, event)
+        )
 
 
-def _has_returned_with(back: Event, event: Event) -> bool:
+def _has_returned_with(takedown_end: Event, event: Event) -> bool:
     """Return whether an event is about an advertiser that was active until the takedown."""
     if event.kind is not Kind.ADVERTISER_ACTIVE or is_warning(event):
         return False
-    taken_down, last_shown = back.away_since, event.away_since
+    taken_down, last_shown = takedown_end.away_since, event.away_since
     return taken_down is not None and last_shown is not None and last_shown > taken_down - ACTIVE
 
 
 def _is_counted_in(arrival: Event, new_ads: Event) -> bool:
-    """Return whether an arrival's number has some new ads: those of its check, or of its day."""
+    """Return whether an arrival's ad count already includes the new ads.
+
+    It includes the ads found up to its check or, if it was backfilled, the ads of its day.
+    """
     if arrival.position is None:
         return new_ads.day == arrival.day
     return new_ads.fetch_id <= arrival.fetch_id and new_ads.day >= arrival.day
 
 
 def _shares_row(arrival: Event, new_ads: Event) -> bool:
-    """Return whether new ads are told with an arrival. A stranger's later ads are no routine."""
-    is_stranger = is_warning(arrival) or (arrival.concerns_client and arrival.position is not None)
+    """Return whether new ads join an arrival's row. A third party's later ads do so too."""
+    is_outsider = is_warning(arrival) or (arrival.concerns_client and arrival.position is not None)
     is_later = new_ads.day >= arrival.day or new_ads.fetch_id > arrival.fetch_id
-    return _is_counted_in(arrival, new_ads) or (is_stranger and is_later)
+    return _is_counted_in(arrival, new_ads) or (is_outsider and is_later)
 
 
-def _together(parts: Sequence[Event]) -> Event:
-    """Return the first of some events, standing for the new ads that follow it as well."""
+def _merge_new_ads(parts: Sequence[Event]) -> Event:
+    """Merge an arrival or new-ads event with the new-ads events that follow it in `parts`."""
     first, *others = parts
     if not others:
         return first
-    whole = partial(replace, first, parts=parts, known_at=max(part.known_at for part in parts))
+    build_row = partial(replace, first, parts=parts, known_at=max(part.known_at for part in parts))
     new_ads = sum(part.ads for part in parts if part.kind is Kind.NEW_ADS)
     if first.kind is Kind.ADVERTISER_ACTIVE:
-        own = [part for part in others if _is_counted_in(first, part)]
+        included = [part for part in others if _is_counted_in(first, part)]
         # The stored number has only active ads, and none if the advertiser has already left again.
         # Every period that has the arrival also has the ads of the arrival's day.
-        ads = max(first.ads, sum(part.ads for part in own if part.day == first.day))
-        return whole(ads=ads, later_ads=new_ads - sum(part.ads for part in own))
-    if any(one.advertiser_id != first.advertiser_id for one in others):
-        return whole(ads=new_ads, advertiser_id=None, verdict=None)
-    return whole(ads=new_ads)
+        ads = max(first.ads, sum(part.ads for part in included if part.day == first.day))
+        return build_row(ads=ads, later_ads=new_ads - sum(part.ads for part in included))
+    if any(part.advertiser_id != first.advertiser_id for part in others):
+        return build_row(ads=new_ads, advertiser_id=None, verdict=None)
+    return build_row(ads=new_ads)

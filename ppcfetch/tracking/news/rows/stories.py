@@ -1,4 +1,8 @@
-"""An offer's moves as one story. It is worked out when events are read, for any period."""
+"""Join the successive moves (changes) of one offer into a *story*, such as $80, $60, $80.
+
+A story becomes one news row. Stories are built when events are read, so that they fit any period. A
+move's `topic` identifies the offer's terms, and its `wording` the text around the amount.
+"""
 
 from collections import defaultdict
 from collections.abc import Hashable, Iterable, Iterator
@@ -13,17 +17,23 @@ CUTS = frozenset({MoveKind.PRICE_CUT, MoveKind.LOWER_PRICE})
 
 
 def number_changes(events: Iterable[Event]) -> dict[int, int]:
-    """Return a number for each change of amounts, by event ID.
+    """Map the ID of each event that changes an amount to a change ID.
 
-    Changes between the same two amounts get one number if each is within a week of the last.
+    Events between the same two amounts share a change ID if each is within a week of the last.
     """
-    numbers, latest = dict[int, int](), dict[Hashable, Event]()
-    for one in sorted((one for one in events if one.move), key=lambda one: (one.day, one.id)):
-        if one.move and one.move.old_topic and one.move.level:
-            key = one.domain.name, one.is_owners, one.move.old_topic, one.move.topic
-            last, latest[key] = latest.get(key), one
-            numbers[one.id] = numbers[last.id] if last and one.day - last.day <= RECENT else one.id
-    return numbers
+    change_ids, latest = dict[int, int](), dict[Hashable, Event]()
+    for event in sorted(
+        (event for event in events if event.move), key=lambda event: (event.day, event.id)
+    ):
+        if event.move and event.move.old_topic and event.move.level:
+            key = event.domain.name, event.is_owners, event.move.old_topic, event.move.topic
+            previous, latest[key] = latest.get(key), event
+            change_ids[event.id] = (
+                change_ids[previous.id]
+                if previous and event.day - previous.day <= RECENT
+                else event.id
+            )
+    return change_ids
 
 
 def join_steps(events: Iterable[Event]) -> Iterator[Event]:
@@ -37,54 +47,54 @@ def join_steps(events: Iterable[Event]) -> Iterator[Event]:
             steps.append(event)
         else:
             yield event
-    numbers, wordings = number_changes(steps), defaultdict[int, set[int]](set)
-    for one in steps:
-        if one.move and one.id in numbers:
-            wordings[numbers[one.id]].add(one.move.wording)
+    change_ids, wordings = number_changes(steps), defaultdict[int, set[int]](set)
+    for step in steps:
+        if step.move and step.id in change_ids:
+            wordings[change_ids[step.id]].add(step.move.wording)
     for chain in chain_moves(steps):
         stories = [chain[:1]]
         for pair in pairwise(chain):
-            sides = [wordings[numbers[one.id]] for one in pair if one.id in numbers]
-            if sides and sides[0] != sides[-1]:
+            wording_sets = [wordings[change_ids[step.id]] for step in pair if step.id in change_ids]
+            if wording_sets and wording_sets[0] != wording_sets[-1]:
                 stories.append([])
             stories[-1].append(pair[1])
-        yield from (_story(own) if own[1:] else own[0] for own in stories)
+        yield from (_build_story(story) if story[1:] else story[0] for story in stories)
 
 
 def chain_moves(events: Iterable[Event]) -> list[list[Event]]:
-    """Return moves in chains, in which each goes on from the amount and the words of the last.
+    """Group moves into chains, in which each starts from the previous move's amount and wording.
 
-    "Tents $80" to "Tents $60" is continued by "Tents $60" to "Tents $80", but by no "Maps $60".
+    "Tents $80" to "Tents $60" is continued by "Tents $60" to "Tents $80", but not by "Maps $60".
     """
     chains: list[list[Event]] = []
-    ending_in: dict[tuple[str, str | None, int, int | None], list[Event]] = {}
-    for event in sorted(events, key=lambda one: (one.day, one.id)):
+    open_chains: dict[tuple[str, str | None, int, int | None], list[Event]] = {}
+    for event in sorted(events, key=lambda event: (event.day, event.id)):
         if not (move := event.move):
             continue
-        words = event.domain.name, event.advertiser_id, move.wording
+        wording_key = event.domain.name, event.advertiser_id, move.wording
         replaced = move.old_topic if move.kind in REPLACING else None
-        chain = ending_in.pop((*words, move.topic if event.away_since else replaced), [])
+        chain = open_chains.pop((*wording_key, move.topic if event.away_since else replaced), [])
         if not chain:
             chains.append(chain)
         chain.append(event)
         if not event.away_since:
-            ending_in[*words, move.topic] = chain
+            open_chains[*wording_key, move.topic] = chain
     return chains
 
 
 def _may_be_step(event: Event, move: Move) -> bool:
-    """Return whether a move is more than minor, a misreading, or an offer in further ads."""
+    """Exclude minor moves, possible misreadings, and offers that only spread to more ads."""
     is_unclear = event.is_doubted and move.kind is MoveKind.OFFER_CHANGED
     return not (move.is_minor or is_unclear or move.kind is MoveKind.OFFER_SPREAD)
 
 
-def _story(steps: list[Event]) -> Event:
-    """Return the step that a story is told from: the first, or a change right after a launch."""
+def _build_story(steps: list[Event]) -> Event:
+    """Return a story's row, led by its first step, or by the change that follows a new offer."""
     first, second, *_later = steps
-    is_launch = first.move and not (first.move.old_topic or first.move.kind in REPLACING)
+    is_new_offer = first.move and not (first.move.old_topic or first.move.kind in REPLACING)
     return replace(
-        second if is_launch and not second.away_since else first,
+        second if is_new_offer and not second.away_since else first,
         steps=steps,
-        known_at=max(one.known_at for one in steps),
-        is_doubted=any(one.is_doubted for one in steps),
+        known_at=max(step.known_at for step in steps),
+        is_doubted=any(step.is_doubted for step in steps),
     )

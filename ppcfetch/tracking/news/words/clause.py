@@ -1,4 +1,8 @@
-"""Words that know what they rest on, so that a secret link can lose one claim of a sentence."""
+"""Sentences as trees of clauses, each of which records the facts that it depends on.
+
+A report that is shared by secret link is stored. If an event is later withdrawn, only the clauses
+that depend on it are removed. A *ground* is the key of such a fact, such as `event:12`.
+"""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
@@ -18,7 +22,7 @@ class Clause:
     grounds: Sequence[str] = ()
     """Such as `event:12`. `reporting.reports.grounds` has all kinds."""
     is_shared: bool = False
-    """Whether the words hold until the last of their events is withdrawn."""
+    """If true, the clause instead stays valid until all of its events are withdrawn."""
     role: Literal["", "subject", "quotation", "series", "joint"] = ""
     """A joint is the comma or the "and" before an item of a series."""
 
@@ -34,28 +38,28 @@ class Clause:
 
 
 def grounds_of(*events: Event) -> tuple[str, ...]:
-    """Return some events as grounds."""
+    """Return the ground key of each event."""
     return tuple(f"event:{event.id}" for event in events)
 
 
 def claim(event: Event, *parts: str | Clause) -> Clause:
-    """Return words that rest on an event. Without words, nothing rests on the event."""
+    """Return a clause that depends on an event. An empty clause gets no grounds."""
     return Clause(parts, grounds_of(event)) if any(map(str, parts)) else Clause()
 
 
 def quote_claim(event: Event, phrase: str) -> Clause:
-    """Return the words of an ad in quotation marks. A correction of the event repeats those."""
+    """Return ad text in quotation marks. A correction of the event repeats this quotation."""
     return Clause((f"“{isolate(phrase)}”",), grounds_of(event), role="quotation")
 
 
 def put_into(template: str, inner: Clause) -> Clause:
-    """Return a template with a clause in place of `{}`. The template goes with that clause."""
+    """Insert a clause at a template's `{}`. The surrounding text gets the same grounds."""
     before, _place, after = template.partition("{}")
     return Clause((before, inner, after), inner.grounds, inner.is_shared)
 
 
 def series_of(items: Sequence[Clause]) -> Clause:
-    """Return "A, B and C", of which each item can go alone."""
+    """Join clauses as "A, B and C", so that each can be removed along with its separator."""
     *joints, end = format_list(["|"] * len(items), locale=LOCALE).split("|")
     joined = [
         replace(item, parts=(Clause((joint,), role="joint"), item), role="") if joint else item

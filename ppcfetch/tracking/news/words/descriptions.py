@@ -1,4 +1,10 @@
-"""The sentences about events, for pages, feeds, notifications, files and the API."""
+"""Turn a news event into text and a link, for pages, feeds, notifications, exports and the API.
+
+`describe` is the entry point. It delegates acts (launches, stops and the like) to `act_words`, and
+moves (changes to a phrase or offer) to `move_words`. The other kinds are described here, as a
+prefix, a linked subject and a suffix: "New advertiser:", "Summit", ", 14 ads since Thursday".
+`event.row` supplies each kind's default template and label.
+"""
 
 from collections.abc import Callable, Mapping
 from dataclasses import replace
@@ -22,19 +28,21 @@ from ppcfetch.verdicts.words import VERDICTS
 from ppcfetch.words import LOCALE, _, day, number, plain, plural
 
 WEEKDAY = timedelta(days=6)
-"""More recent days are called by their weekday."""
+"""A day up to this long ago is named by its weekday."""
 
 
 def describe(event: Event, now: datetime | None = None) -> Line:
-    """Return an event that has its details in words.
+    """Return the text of an event that `selection.with_details` has completed.
 
-    Without `now`, the words stay true at any later time, and leave the event's day to the caller.
+    Without `now`, the text stays true at any later time, and the caller shows the event's date.
     """
     today = archive_day(now) if now else None
     if event.act:
         line = describe_act(event, event.act, today or archive_today(), path_of(event))
         return with_folded(line, event)
-    line = (_move if event.move else _WITH_MORE_WORDS.get(event.kind, _of_ads))(event, today)
+    line = (_move_line if event.move else _LINE_BUILDERS.get(event.kind, _ad_count_line))(
+        event, today
+    )
     return replace(
         line,
         is_warning=is_warning(event),
@@ -44,7 +52,7 @@ def describe(event: Event, now: datetime | None = None) -> Line:
 
 
 def name_day(when: date, today: date | None) -> str:
-    """Return a day as one says it today: Thursday, or 10 December. Without today, its date."""
+    """Format a day as "today", "Thursday" or "10 December"; as a full date if `today` is None."""
     if today is None:
         return day(when)
     if when == today:
@@ -55,17 +63,17 @@ def name_day(when: date, today: date | None) -> str:
 
 
 def since_tracking_began(began: date, today: date | None) -> str:
-    """Return how far back the news of a domain goes, for a person who asks for more."""
+    """Say how far back a domain's news goes, for a user who requests a longer period."""
     return _("since {}, when tracking began").format(name_day(began, today))
 
 
 def with_period(line: Line, period: timedelta, last: date) -> Line:
-    """Return a line about new ads with the days in which they were counted."""
+    """Append the period in which new ads were counted, such as " in the 7 days to <last>"."""
     return replace(line, rest=line.rest + _(" in the {} days to {}").format(period.days, day(last)))
 
 
 def quote(ad: StoredAd | None) -> str:
-    """Return what an ad says in a few words; nothing if that is not known."""
+    """Return an ad's headline or description; "" if the ad or its text is unknown."""
     return quote_words(ad.content.words.headline, ad.content.words.description) if ad else ""
 
 
@@ -76,64 +84,64 @@ def quote_words(headline: str | None, description: str | None) -> str:
 
 def still_shows(event: Event, ad: StoredAd) -> bool:
     """Return whether an ad's headline or description has an event's phrase, despite any edit."""
-    words = ad.content.words
-    shown = key_of(f"{words.headline or ''} {words.description or ''}")
-    return all(key_of(part) in shown for part in event.phrase.split(" - "))
+    ad_text = ad.content.words
+    normalised_text = key_of(f"{ad_text.headline or ''} {ad_text.description or ''}")
+    return all(key_of(part) in normalised_text for part in event.phrase.split(" - "))
 
 
 def path_of(event: Event) -> str:
-    """Return the page of an event's domain."""
-    place = "advertisers" if event.domain.advertiser_id else "domains"
-    return f"/{place}/{event.domain.name}"
+    """Return the URL path of the page of an event's domain, or of its followed advertiser."""
+    section = "advertisers" if event.domain.advertiser_id else "domains"
+    return f"/{section}/{event.domain.name}"
 
 
-def _advertiser(event: Event, words: str, rest: str, label: str = "") -> Line:
-    chosen = "" if event.domain.advertiser_id else f"?advertiser={event.advertiser_id}"
+def _advertiser_line(event: Event, prefix: str, suffix: str, label: str = "") -> Line:
+    query = "" if event.domain.advertiser_id else f"?advertiser={event.advertiser_id}"
     return Line(
-        words,
+        prefix,
         event.advertiser,
-        rest,
+        suffix,
         advertiser_id=event.advertiser_id,
         label=label,
-        path=f"{path_of(event)}{chosen}#ads",
+        path=f"{path_of(event)}{query}#ads",
     )
 
 
-def _active(event: Event, today: date | None) -> Line:
+def _arrival_line(event: Event, today: date | None) -> Line:
     ads, is_other = count_ads(event.ads), event.verdict is Verdict.OTHER
     if event.away_since:
-        words = _("Somebody else pays again:") if is_other else _("Advertiser is back:")
-        rest = _(", {} after a pause since {}").format(ads, name_day(event.away_since, today))
+        prefix = _("Somebody else pays again:") if is_other else _("Advertiser is back:")
+        suffix = _(", {} after a pause since {}").format(ads, name_day(event.away_since, today))
     else:
-        words = _("Somebody else pays:") if is_other else _opening(event)
-        rest = _(", {} since {}").format(ads, name_day(event.day, today)) if today else f", {ads}"
-    rest += describe_later_ads(event)
+        prefix = _("Somebody else pays:") if is_other else _default_prefix(event)
+        suffix = _(", {} since {}").format(ads, name_day(event.day, today)) if today else f", {ads}"
+    suffix += describe_later_ads(event)
     if is_other:
-        return _advertiser(event, words, rest, VERDICTS[Verdict.OTHER])
-    return _advertiser(event, words, _whose(event) + rest)
+        return _advertiser_line(event, prefix, suffix, VERDICTS[Verdict.OTHER])
+    return _advertiser_line(event, prefix, _verdict_suffix(event) + suffix)
 
 
 def describe_later_ads(arrival: Event) -> str:
-    """Return the end of an arrival's sentence, if its row also stands for later ads."""
+    """Return a suffix such as "; 3 more ads followed" for a new advertiser's row, or ""."""
     more = plural(arrival.later_ads, "; {} more ad followed", "; {} more ads followed")
     return more if arrival.later_ads else ""
 
 
-def _quiet(event: Event, _today: date | None) -> Line:
+def _gone_quiet_line(event: Event, _today: date | None) -> Line:
     others = _(", while other accounts run ads") if event.running_ads else ""
-    line = _advertiser(event, _opening(event), _whose(event) + others)
+    line = _advertiser_line(event, _default_prefix(event), _verdict_suffix(event) + others)
     return replace(line, path=line.path.replace("?", "?shown=all&"))
 
 
-def _whose(event: Event) -> str:
+def _verdict_suffix(event: Event) -> str:
     return f" ({VERDICTS[event.verdict].lower()})" if event.verdict else ""
 
 
-def _new_ads(event: Event, today: date | None) -> Line:
+def _new_ads_line(event: Event, today: date | None) -> Line:
     ads = plural(event.ads, "{} new ad", "{} new ads")
     if event.verdict is Verdict.OTHER:
-        rest = _(" has {}").format(ads) + date_if_late(event, today)
-        return _advertiser(event, _("Somebody else:"), rest)
+        suffix = _(" has {}").format(ads) + date_if_late(event, today)
+        return _advertiser_line(event, _("Somebody else:"), suffix)
     return Line(
         "",
         ads,
@@ -144,32 +152,34 @@ def _new_ads(event: Event, today: date | None) -> Line:
 
 
 def date_if_late(event: Event, today: date | None) -> str:
-    """Return when new ads began, if all of them were over a week old when they were found."""
+    """Return a suffix that dates new ads if all were over a week old when found; otherwise ""."""
     if event.position is None or archive_day(event.known_at) - event.day <= RECENT:
         return ""
-    words = _(", first shown on {}") if event.ads == 1 else _(", the latest first shown on {}")
-    return words.format(name_day(event.day, today))
+    template = _(", first shown on {}") if event.ads == 1 else _(", the latest first shown on {}")
+    return template.format(name_day(event.day, today))
 
 
-def _wording(event: Event, words: str, rest: str) -> Line:
-    rest += f" ({_read_ads(event)})" if event.read_ads is not None else ""
-    said = quote(next(iter(event.shown), None)) or _("(its words are not stored)")
-    return Line(words, said, rest, path=_path_of_ad(event))
+def _wording_line(event: Event, prefix: str, suffix: str) -> Line:
+    """Describe a legacy event, which is about an ad's whole headline and has no move."""
+    suffix += f" ({_coverage_caveat(event)})" if event.read_ads is not None else ""
+    quotation = quote(next(iter(event.shown), None)) or _("(its words are not stored)")
+    return Line(prefix, quotation, suffix, path=_path_of_ad(event))
 
 
-def _read_ads(event: Event) -> str:
+def _coverage_caveat(event: Event) -> str:
     return _("only about {} of the recent ads are read").format(number(event.read_ads))
 
 
 def _path_of_ad(event: Event) -> str:
-    ad = next((one.ad for one in event.shown), None)
+    ad = next((stored.ad for stored in event.shown), None)
     return f"/ads/{ad.advertiser_id}/{ad.creative_id}" if ad else ""
 
 
-def _move(event: Event, today: date | None) -> Line:
+def _move_line(event: Event, today: date | None) -> Line:
     line = describe_move(event, today or event.latest.day)
-    if event.read_ads is not None and not event.old_phrase:  # It may only be new to us.
-        line = replace(line, rest=f"{line.rest} ({_read_ads(event)})")
+    # If only some ads were read, a seemingly new phrase may have run unnoticed in the others.
+    if event.read_ads is not None and not event.old_phrase:
+        line = replace(line, rest=f"{line.rest} ({_coverage_caveat(event)})")
     path = _path_of_ad(event)
     if is_summary(event):
         path = path_of(event) + ("/history" if is_feed(event) else "?shown=active#ads")
@@ -178,54 +188,59 @@ def _move(event: Event, today: date | None) -> Line:
     return replace(line, label=event.row.label, path=path)
 
 
-def _new_wording(event: Event, _today: date | None) -> Line:
-    words = _("Now advertises:") if event.is_offer else _opening(event)
+def _new_wording_line(event: Event, _today: date | None) -> Line:
+    prefix = _("Now advertises:") if event.is_offer else _default_prefix(event)
     if event.old:
-        words = _("Reworded:")
-    return replace(_wording(event, words, f", {count_ads(event.ads)}"), was=quote(event.old))
+        prefix = _("Reworded:")
+    return replace(_wording_line(event, prefix, f", {count_ads(event.ads)}"), was=quote(event.old))
 
 
-def _changed_wording(event: Event, _today: date | None) -> Line:
-    words, rest = _opening(event), f", {count_ads(event.ads)}"
+def _changed_wording_line(event: Event, _today: date | None) -> Line:
+    prefix, suffix = _default_prefix(event), f", {count_ads(event.ads)}"
     if event.is_doubted:
-        words = _("Perhaps changed:")
-        rest += _(" (a number was read from just one picture, and may be wrong)")
-    return replace(_wording(event, words, rest), was=quote(event.old))
+        prefix = _("Perhaps changed:")
+        suffix += _(" (a number was read from just one picture, and may be wrong)")
+    return replace(_wording_line(event, prefix, suffix), was=quote(event.old))
 
 
-def _ended_wording(event: Event, today: date | None) -> Line:
+def _ended_wording_line(event: Event, today: date | None) -> Line:
     last = event.away_since
-    rest = _(", last shown {}").format(name_day(last, today)) if last else ""
-    return _wording(event, _("No longer advertises:") if event.is_offer else _opening(event), rest)
+    suffix = _(", last shown {}").format(name_day(last, today)) if last else ""
+    return _wording_line(
+        event, _("No longer advertises:") if event.is_offer else _default_prefix(event), suffix
+    )
 
 
-def _of_ads(event: Event, _today: date | None) -> Line:
+def _ad_count_line(event: Event, _today: date | None) -> Line:
     line = fill_in(event.row.sentence, count_ads(event.ads), who=event.brand or event.title)
     return replace(
         with_folded(line, event), label=event.row.label, is_sentence="{who}" in event.row.sentence
     )
 
 
-def _opening(event: Event) -> str:
-    """Return the words of a kind's sentence before its subject."""
+def _default_prefix(event: Event) -> str:
+    """Return the text before the subject in the kind's template, such as "New advertiser:"."""
     return fill_in(event.row.sentence, "").event
 
 
-def _brand(event: Event, _today: date | None) -> Line:
-    found, path = event.finding, f"/brands/{event.domain.name}"
-    if found is None:
-        return Line(_opening(event), event.title, path=path)
-    said = f": “{found.quotation}”" if found.quotation else ""
-    return Line(_opening(event), found.label, f" {found.claim}{said}", path=found.path)
+def _brand_finding_line(event: Event, _today: date | None) -> Line:
+    finding, path = event.finding, f"/brands/{event.domain.name}"
+    if finding is None:
+        return Line(_default_prefix(event), event.title, path=path)
+    quotation = f": “{finding.quotation}”" if finding.quotation else ""
+    return Line(
+        _default_prefix(event), finding.label, f" {finding.claim}{quotation}", path=finding.path
+    )
 
 
-_WITH_MORE_WORDS: Mapping[Kind, Callable[[Event, date | None], Line]] = {
-    Kind.ADVERTISER_ACTIVE: _active,
-    Kind.ADVERTISER_QUIET: _quiet,
-    Kind.NEW_ADS: _new_ads,
-    Kind.WORDING_NEW: _new_wording,
-    Kind.WORDING_CHANGED: _changed_wording,
-    Kind.WORDING_ENDED: _ended_wording,
-    Kind.BRAND: _brand,
+_LINE_BUILDERS: Mapping[Kind, Callable[[Event, date | None], Line]] = {
+    Kind.ADVERTISER_ACTIVE: _arrival_line,
+    Kind.ADVERTISER_QUIET: _gone_quiet_line,
+    Kind.NEW_ADS: _new_ads_line,
+    Kind.WORDING_NEW: _new_wording_line,
+    Kind.WORDING_CHANGED: _changed_wording_line,
+    Kind.WORDING_ENDED: _ended_wording_line,
+    Kind.BRAND: _brand_finding_line,
 }
-"""The kinds whose subject is no number of ads, or whose words depend on a verdict."""
+"""The kinds that need more than `_ad_count_line`: another subject, or text that varies by
+verdict."""

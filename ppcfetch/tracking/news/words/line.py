@@ -1,4 +1,4 @@
-"""An event in words, in parts that pages, notifications and feeds put together."""
+"""The text of a news event, in parts that pages, notifications and feeds assemble and link."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -13,11 +13,14 @@ DOUBT_NOTE = _("† Unconfirmed: read from a single picture, so a figure may be 
 
 @dataclass(frozen=True, slots=True)
 class Line:
-    """An event in words. A sentence begins with `event`, and a row of a table with `label`."""
+    """An event's text: `event` ("Oak launched"), `subject` ("25 ads"), `rest` (" on 15 May").
+
+    A table row begins with `label` instead of `event`.
+    """
 
     event: str
     subject: str = ""
-    """A name, a headline or a number of ads. Often an advertiser has written it."""
+    """The link text: a name, a headline or a number of ads. Often written by an advertiser."""
     rest: str = ""
     was: str = ""
     """What the subject has replaced."""
@@ -28,35 +31,38 @@ class Line:
     path: str = ""
     """The page of the site that shows the subject."""
     is_sentence: bool = False
-    """Whether the words say who did it, and so need neither a label nor the domain."""
+    """Whether the text says who acted, and so needs neither a label nor the domain."""
     evidence: str = ""
     """The ads' own words before and after a change, unless the sentence quotes them."""
     note: str = ""
-    """What a careful reader may want to know, such as the number of ads."""
+    """Secondary information, such as the number of ads."""
     is_doubted: bool = False
     has_days: bool = False
-    """Whether the words say when it happened."""
+    """Whether the text includes the event's date."""
     ads: Sequence[StoredAd] = ()
     """A few distinct ads of a launch, to show beneath the words."""
     folded_label: str = ""
-    """What a folded row has when it is opened, such as "42 wordings"."""
+    """The caption of a merged row's expandable list, such as "42 wordings"."""
     folded: Sequence[str] = ()
-    """The first of those in words."""
+    """The first items of that list. `more_folded` counts the others."""
     more_folded: int = 0
     clause: Clause | None = None
-    """The sentence of a move or an act, with the events that each part rests on."""
+    """The sentence as clauses that record which events they depend on. Only for moves and acts."""
     folded_clauses: Sequence[Clause] = ()
     """The same for `folded`."""
 
     def with_clauses(self, frame: Clause, subject: Sequence[str], *rest: str | Clause) -> "Line":
-        """Return the line with further words. `frame` and `subject` give it its grounds."""
+        """Append `rest` to the text, and build `clause`.
+
+        `frame` has the grounds (event keys) of the whole sentence, `subject` those of the subject.
+        """
         what = Clause((self.subject,), subject, role="subject")
         parts = (self.event and f"{self.event} ", what, self.rest, *rest)
         return replace(self, rest=self.rest + str(Clause(rest)), clause=replace(frame, parts=parts))
 
     @property
     def sentence(self) -> str:
-        """The words, for a place that marks doubt and explains the mark."""
+        """The full text without "(unconfirmed)", for callers that show `DOUBT_MARK` instead."""
         was = _(" (was: {})").format(self.was) if self.was else ""
         subject = isolate(self.subject) if self.is_sentence else self.subject
         return f"{self.event} {subject}{was}{self.rest}".strip()
@@ -66,7 +72,7 @@ class Line:
 
 
 def fill_in(sentence: str, what: str, **values: str) -> Line:
-    """Return a sentence of `news_kinds.NEWS` as a line whose subject is `what`."""
+    """Fill in a sentence template, and split it at `{what}`, which becomes the subject."""
     before, _what, after = sentence.partition("{what}")
-    safe = {name: isolate(value) for name, value in values.items()}
-    return Line(before.format_map(safe).strip(), what, after.format_map(safe))
+    isolated = {name: isolate(value) for name, value in values.items()}
+    return Line(before.format_map(isolated).strip(), what, after.format_map(isolated))

@@ -1,4 +1,12 @@
-"""A move as a sentence with the advertiser first: "Quillbase cut a price from $83 to $67"."""
+"""Write the news sentence for a *move*, a change to a phrase or offer in a domain's ads.
+
+`descriptions.describe` calls this to get, for example, "Quillbase cut a price from $83 to $67". A
+news row may merge the same move in several wordings (`parts`, the first of which are loaded as
+`opened`), one offer's successive moves (`steps`), or a product *feed*'s many small price changes.
+
+Sentences are built from `Clause`s. Each records its *grounds*, the events that it depends on, so
+that a stored report can drop just that clause if an event is withdrawn.
+"""
 
 import re
 from collections.abc import Iterable, Mapping, Sequence
@@ -30,47 +38,56 @@ from ppcfetch.tracking.phrases.phrase import JOINT
 from ppcfetch.words import LOCALE, _, isolate, number, plain, plural
 
 _MINUS = "\N{MINUS SIGN}"
-_PERIODS = {"week": _("{} a week"), "month": _("{} a month"), "year": _("{} a year")}
-_DAYS = _("one day, two days, three days, four days, five days, six days, seven days").split(", ")
-_SLOT = 4
-"""Words in which a variant may differ to be named by them."""
-_QUOTED = 3
-"""Further ads that a folded row quotes."""
-_IN_SIGHT = 5
-"""Rows that a reader sees together with a page's first sentence."""
-_STEPS = 3
-"""Later steps that a story names. Of more, it counts all but the last."""
+_BILLING_PERIODS = {"week": _("{} a week"), "month": _("{} a month"), "year": _("{} a year")}
+_SPELLED_DAYS = _(
+    "one day, two days, three days, four days, five days, six days, seven days"
+).split(", ")
+_MAX_DIFFERING_WORDS = 4
+"""A variant is named by the words in which it differs, if there are at most this many."""
+_MAX_QUOTES = 3
+"""The maximum number of wordings that a sentence quotes after the first."""
+_VISIBLE_ROWS = 5
+"""The number of rows that are visible together with a page's opening sentence."""
+_MAX_STEPS = 3
+"""The maximum number of later steps to describe. With more, all but the last are only counted."""
 
 
 def describe_move(event: Event, today: date) -> Line:
-    """Return an event that has a move and its details as a sentence, without its links.
+    """Describe a move whose details are loaded. The caller adds the link.
 
-    A day in another year than that of `today` has its year.
+    Dates include their year if it differs from that of `today`.
     """
-    amounts = _amounts(event)
-    sentence = _sentence(event)
-    if "{now}" in sentence and not amounts:  # Newer rules no longer read an amount there.
-        sentence = _in_tense(NEWS[MoveKind.OFFER_CHANGED], event)
+    amounts = _changed_amounts(event)
+    template = _choose_template(event)
+    if "{now}" in template and not amounts:  # The current parser no longer finds the amounts.
+        template = _in_tense(NEWS[MoveKind.OFFER_CHANGED], event)
     quotation, aside = _split_quotation(event)
-    what = quote_move(event) if is_summary(event) else _quoted(quotation)
+    link_text = quote_move(event) if is_summary(event) else _quoted(quotation)
     if amounts and (size := size_of(event)):
         amounts = {**amounts, "now": f"{amounts['now']} ({size})"}
-    line = fill_in(sentence, what, who=_who(event), old=_quoted(event.old_phrase), **amounts)
+    line = fill_in(
+        template, link_text, who=_actor_name(event), old=_quoted(event.old_phrase), **amounts
+    )
     also = _(" (the ad also says {})").format(_quoted(aside)) if aside else ""
-    own, others = claim(event, also, _older_ad(event, today), _when(event, today)), _others(event)
-    subject = () if is_summary(event) else grounds_of(event)
-    line = line.with_clauses(_frame(event, others), subject, own, others, _paid_for(event))
+    details, others = (
+        claim(event, also, _older_ad_suffix(event, today), _describe_timing(event, today)),
+        _describe_others(event),
+    )
+    subject_grounds = () if is_summary(event) else grounds_of(event)
+    line = line.with_clauses(
+        _root_clause(event, others), subject_grounds, details, others, _paid_for(event)
+    )
     return replace(
         with_folded(line, event),
         is_sentence=True,
-        has_days=bool(event.steps or event.away_since or _older_ad(event, today)),
-        evidence=_evidence(event) if "{now}" in sentence and event.old_phrase else "",
+        has_days=bool(event.steps or event.away_since or _older_ad_suffix(event, today)),
+        evidence=_quote_old_phrase(event) if "{now}" in template and event.old_phrase else "",
         note=_note(event),
         is_doubted=event.is_doubted and not is_summary(event),
     )
 
 
-def _frame(row: Event, others: Clause) -> Clause:
+def _root_clause(row: Event, others: Clause) -> Clause:
     """Return an empty clause with a row's grounds, the first wording first.
 
     If the sentence is true of the `others` too, those take the place of a withdrawn first wording.
@@ -84,8 +101,8 @@ def _frame(row: Event, others: Clause) -> Clause:
     return Clause((), (*grounds_of(row), *(others.grounds if is_shared else ())), is_shared)
 
 
-def _sentence(event: Event) -> str:
-    """Return the sentence of a move's kind, unless "now advertises" would say too much."""
+def _choose_template(event: Event) -> str:
+    """Return the template of the move's kind, unless "now advertises" would overstate it."""
     if _has_begun_and_ended(event):
         return _("{who} advertised {what}")
     if (move := event.move) and move.kind is MoveKind.NEW_OFFER and move.is_earliest:
@@ -103,7 +120,7 @@ def _has_begun_and_ended(event: Event) -> bool:
 
 
 def with_folded(line: Line, row: Event) -> Line:
-    """Return a row's words with the members that it lists when it is opened."""
+    """Add to a line the list of merged events that appears when its row is expanded."""
     if not row.opened:
         return line
     count = row.count if row.move else len(row.under) + row.more_under
@@ -113,7 +130,7 @@ def with_folded(line: Line, row: Event) -> Line:
         label = plural(count, "{} wording ended with it", "{} wordings ended with it")
     else:
         label = plural(count, "{} new wording", "{} new wordings")
-    members = (_member(member, row) for member in _unquoted_members(row))
+    members = (_describe_member(member, row) for member in _unquoted_members(row))
     folded = {str(clause): clause for clause in members}
     return replace(
         line,
@@ -130,34 +147,36 @@ def _count_quoted(row: Event) -> int:
         return int(bool(biggest_under(row)))
     if is_feed(row):
         return int(not (is_minor(row) or row.opened[0].is_doubted))
-    is_only_counted = row.old_phrase and row.count > 1 + _QUOTED
-    return 1 + _QUOTED if row.is_offer and not is_only_counted else 1
+    is_only_counted = row.old_phrase and row.count > 1 + _MAX_QUOTES
+    return 1 + _MAX_QUOTES if row.is_offer and not is_only_counted else 1
 
 
 def _unquoted_members(row: Event) -> Sequence[Event]:
     """Return the members that a row's sentence leaves out. One headline may hold several."""
     count = _count_quoted(row)
-    quoted = () if is_feed(row) else [one.phrase for one in row.opened[:count]]
-    return [one for one in row.opened[count:] if not _is_within(one.phrase, quoted)]
+    quoted = () if is_feed(row) else [member.phrase for member in row.opened[:count]]
+    return [member for member in row.opened[count:] if not _is_quoted_in(member.phrase, quoted)]
 
 
-def _is_within(quotation: str, others: Iterable[str]) -> bool:
-    """Return whether one of some quotations has all the phrases of another quotation."""
-    return any(set(quotation.split(JOINT)) <= set(one.split(JOINT)) for one in others)
+def _is_quoted_in(quotation: str, others: Iterable[str]) -> bool:
+    """Return whether any of `others` contains all the phrases of `quotation`."""
+    return any(set(quotation.split(JOINT)) <= set(other.split(JOINT)) for other in others)
 
 
-def _member(member: Event, row: Event) -> Clause:
-    own: list[str | Clause] = [replace(quote_claim(member, member.phrase), role="subject")]
-    if is_feed(row) and (amounts := _amounts(member)):
-        own.append(_(" (before: {})").format(isolate(amounts["was"])))
+def _describe_member(member: Event, row: Event) -> Clause:
+    parts: list[str | Clause] = [replace(quote_claim(member, member.phrase), role="subject")]
+    if is_feed(row) and (amounts := _changed_amounts(member)):
+        parts.append(_(" (before: {})").format(isolate(amounts["was"])))
     if member.steps and (last := member.latest.away_since):
-        own.append(claim(member.latest, _(", last seen on {}").format(_date(last, row.day))))
-    others, doubt = _others(member), _(" (unconfirmed)") if member.is_doubted else ""
-    return replace(_frame(member, others), parts=(claim(member, *own), others, doubt))
+        parts.append(
+            claim(member.latest, _(", last seen on {}").format(_format_day(last, row.day)))
+        )
+    others, doubt = _describe_others(member), _(" (unconfirmed)") if member.is_doubted else ""
+    return replace(_root_clause(member, others), parts=(claim(member, *parts), others, doubt))
 
 
 def tell_move(event: Event) -> str:
-    """Return a sentence that a page can open with; nothing for a minor move."""
+    """Return a move or an act as a page's opening sentence; "" for a minor move."""
     if event.act:
         return f"{describe_act(event, event.act, archive_today()).sentence}."
     if not event.move or is_minor(event):
@@ -167,14 +186,14 @@ def tell_move(event: Event) -> str:
 
 
 def tell_opening(biggest: Event | None, rows: Sequence[Event]) -> str:
-    """Return the biggest move for the top of a page, unless one of its first rows tells it."""
-    if biggest is None or any(one.id == biggest.id for one in rows[:_IN_SIGHT]):
+    """Return a page's opening sentence about `biggest`; "" if its first rows already show that."""
+    if biggest is None or any(row.id == biggest.id for row in rows[:_VISIBLE_ROWS]):
         return ""
     return tell_move(biggest)
 
 
 def quote_move(event: Event) -> str:
-    """Return the phrase of an event that has its details; of many small moves, their number."""
+    """Return a move's phrase or, for a summary row, a count such as "12 price changes"."""
     if is_feed(event):
         return plural(event.count, "{} price change", "{} price changes")
     if is_summary(event):
@@ -191,7 +210,7 @@ def size_of(event: Event) -> str:
     return f"{_MINUS if move.kind in CUTS else '+'}{number(percent)}%" if percent else ""
 
 
-def _who(event: Event) -> str:
+def _actor_name(event: Event) -> str:
     brand = event.brand or event.title
     if event.is_owners:
         return brand
@@ -199,7 +218,7 @@ def _who(event: Event) -> str:
 
 
 def _paid_for(row: Event) -> str:
-    """Return the payer of a row's moves, if all have the same one and that is not the owner."""
+    """Return ", paid for by X" if one account, not named like the owner, made all the moves."""
     is_named = row.payer and all(move.payer == row.payer for move in row.members)
     return _(", paid for by {}").format(isolate(row.payer)) if is_named else ""
 
@@ -208,19 +227,20 @@ def _quoted(phrase: str) -> str:
     return f"“{isolate(phrase)}”"
 
 
-def _amounts(event: Event) -> Mapping[str, str]:
+def _changed_amounts(event: Event) -> Mapping[str, str]:
     """Return `was` and `now` for the amount that a move has changed; nothing if there is none."""
-    terms = [one.terms for one in event.phrases if one.terms]
+    terms = [phrase.terms for phrase in event.phrases if phrase.terms]
+    # An ad that says "$60, was $80" supplies its own old price.
     if len(terms) == 1 and event.phrases[0].says_was and (former := terms[0].former):
         terms.append(replace(terms[0], amounts=(Term(AmountRole.PRICE, former),)))
     if not (terms[1:] and (pairs := changed_terms(terms[1], terms[0]))):
         return {}
     new, old = terms
-    was, now = (plain(one.amount.written) for one in pairs[0])
+    was, now = (plain(term.amount.written) for term in pairs[0])
     if pairs[0][0].role is AmountRole.DISCOUNT:
         was, now = _up_to(was, is_up_to=old.is_up_to), _up_to(now, is_up_to=new.is_up_to)
-    elif new.detail in _PERIODS and len(new.of_role(AmountRole.PRICE)) == 1:
-        now = _PERIODS[new.detail].format(now)
+    elif new.detail in _BILLING_PERIODS and len(new.of_role(AmountRole.PRICE)) == 1:
+        now = _BILLING_PERIODS[new.detail].format(now)
     return {"was": was, "now": now}
 
 
@@ -229,66 +249,71 @@ def _up_to(amount: str, *, is_up_to: bool) -> str:
 
 
 def _split_quotation(event: Event) -> tuple[str, str]:
-    """Return the words that a row is about, and those of the same ad that could be taken for them.
+    """Split quoted ad text into (what the row is about, other text that could be mistaken for it).
 
     If only the delivery is new, "20% Off Tents - Free Delivery" is split between its two phrases.
     """
     parts = (event.message_quote or event.phrase).split(JOINT)
     aside = _beside_message(event, parts) if event.message_quote else _beside_offer(event, parts)
-    own = [one for one in parts if one not in aside]
-    return JOINT.join(own) or event.phrase, JOINT.join(dict.fromkeys(aside))
+    relevant = [part for part in parts if part not in aside]
+    return JOINT.join(relevant) or event.phrase, JOINT.join(dict.fromkeys(aside))
 
 
 def _beside_message(event: Event, parts: Sequence[str]) -> list[str]:
-    """Return the rest of a message's quotation, unless it only continues the message."""
+    """Return the text quoted around a new non-offer phrase, unless it only continues the phrase."""
     if parts[0] == event.phrase and not any(map(read_terms, parts[1:])):
         return []
-    return [one for one in parts if not event.phrase.startswith(one.removesuffix("…"))]
+    return [part for part in parts if not event.phrase.startswith(part.removesuffix("…"))]
 
 
 def _beside_offer(event: Event, parts: Sequence[str]) -> list[str]:
     """Return the other offers in the quoted headline, except those that the row is about too."""
     if not event.phrases or event.old_phrase or is_summary(event):
         return []
-    own = {plain(one.phrases[0].text) for one in (event, *event.opened)}
-    others = set(plain(event.phrases[0].headline).split(JOINT)) - own
-    terms = ((one, read_terms(one)) for one in parts if one in others)
-    return [one for one, read in terms if read and read.kind is not OfferKind.SALE]
+    row_phrases = {plain(member.phrases[0].text) for member in (event, *event.opened)}
+    others = set(plain(event.phrases[0].headline).split(JOINT)) - row_phrases
+    parsed = ((part, read_terms(part)) for part in parts if part in others)
+    return [part for part, terms in parsed if terms and terms.kind is not OfferKind.SALE]
 
 
-def _older_ad(event: Event, today: date) -> str:
-    """Return the days of both ads and the older ad's words, for a claim without a direction."""
+def _older_ad_suffix(event: Event, today: date) -> str:
+    """Quote the older ad and date both ads, if an amount differs without a proven cut or rise."""
     move = event.move
     if not (move and move.kind in UNDIRECTED and event.old_phrase):
         return ""
-    since = _(" (since {})").format(_date(event.day, today))
+    since = _(" (since {})").format(_format_day(event.day, today))
     old, first, last = _quoted(event.old_phrase), move.old_first_day, move.old_last_day
     if move.kind is MoveKind.ALSO_ADVERTISED:
         is_dated = first and first > RECORDS_BEGIN.date()
-        days = _(" (since {})").format(_date(first, today)) if first and is_dated else ""
+        days = _(" (since {})").format(_format_day(first, today)) if first and is_dated else ""
         return since + _(", beside {}").format(old) + days
-    days = _(" (until {})").format(_date(last, today)) if last else ""
+    days = _(" (until {})").format(_format_day(last, today)) if last else ""
     return since + _(", and earlier said {}").format(old) + days
 
 
-def _when(event: Event, today: date) -> str | Clause:
+def _describe_timing(event: Event, today: date) -> str | Clause:
     """Return when an offer was last seen, or what became of it after its first step."""
     if event.away_since:
-        return _(", last seen on {}").format(_date(event.away_since, today))
+        return _(", last seen on {}").format(_format_day(event.away_since, today))
     if not event.steps:
         return ""
     first, *later = event.steps
     if first.id == event.id:
-        return _later_steps(event, later, today)
+        return _describe_steps(event, later, today)
     began = (
-        _("; those words began on {}") if _older_ad(event, today) else _("; the offer began on {}")
+        _("; those words began on {}")
+        if _older_ad_suffix(event, today)
+        else _("; the offer began on {}")
     )
-    launch = began.format(_date(first.day, today))
-    return Clause((_later_steps(event, later[1:], today), claim(first, launch)))
+    launch = began.format(_format_day(first.day, today))
+    return Clause((_describe_steps(event, later[1:], today), claim(first, launch)))
 
 
-def _later_steps(event: Event, later: Sequence[Event], today: date) -> str | Clause:
-    began = "" if _older_ad(event, today) else _(" on {}").format(_date(event.day, today))
+def _describe_steps(event: Event, later: Sequence[Event], today: date) -> str | Clause:
+    """Describe how long an offer lasted, or list its later changes: ", then cut it to $60 on…"."""
+    began = (
+        "" if _older_ad_suffix(event, today) else _(" on {}").format(_format_day(event.day, today))
+    )
     if not later:
         return began
     end = later[0]
@@ -296,127 +321,139 @@ def _later_steps(event: Event, later: Sequence[Event], today: date) -> str | Cla
     is_restored = is_cut and end.is_restoration and not end.has_rough_day
     if len(later) == 1 and (is_restored or end.away_since):
         last = max(event.day, end.away_since or end.day - timedelta(days=1))
-        days = _how_long(event.day, last, today)
+        duration = _format_duration(event.day, last, today)
         if not (is_restored or _has_begun_and_ended(event)):
-            ran = (
+            template = (
                 _("; the new words were advertised for {}")
                 if event.old_phrase
                 else _(", which was advertised for {}")
             )
-            return claim(end, ran.format(days))
-        return claim(end, _(" for {}").format(days))
-    steps = [claim(step, _step(step, today)) for step in later]
-    if len(steps) > _STEPS:
+            return claim(end, template.format(duration))
+        return claim(end, _(" for {}").format(duration))
+    steps = [claim(step, _describe_step(step, today)) for step in later]
+    if len(steps) > _MAX_STEPS:
         times = plural(len(steps) - 1, "changed it {} time", "changed it {} times")
-        steps[:-1] = [_counted(times, later[:-1])]
+        steps[:-1] = [_shared_clause(times, later[:-1])]
     return Clause((began, put_into(_(", then {}"), series_of(steps))))
 
 
-def _counted(words: str, events: Sequence[Event]) -> Clause:
+def _shared_clause(words: str, events: Sequence[Event]) -> Clause:
+    """Return a clause that stays valid until all the events are withdrawn."""
     return Clause((words,), grounds_of(*events), is_shared=True)
 
 
-def _step(event: Event, today: date) -> str:
-    amounts = _amounts(event)
-    step = event.row.step if amounts or event.away_since else NEWS[MoveKind.OFFER_CHANGED].step
-    words = step.format(what=_quoted(event.phrase), now=isolate(amounts.get("now", "")))
-    return _("{} on {}").format(words, _date(event.away_since or event.day, today))
+def _describe_step(event: Event, today: date) -> str:
+    amounts = _changed_amounts(event)
+    template = event.row.step if amounts or event.away_since else NEWS[MoveKind.OFFER_CHANGED].step
+    action = template.format(what=_quoted(event.phrase), now=isolate(amounts.get("now", "")))
+    return _("{} on {}").format(action, _format_day(event.away_since or event.day, today))
 
 
-def _how_long(first: date, last: date, today: date) -> str:
+def _format_duration(first: date, last: date, today: date) -> str:
     """Return a number of days with their dates: "four days, 12 to 15 January"."""
     days = (last - first).days + 1
-    length = _DAYS[days - 1] if days <= len(_DAYS) else plural(days, "{} day", "{} days")
+    length = (
+        _SPELLED_DAYS[days - 1] if days <= len(_SPELLED_DAYS) else plural(days, "{} day", "{} days")
+    )
     if first == last:
-        return f"{length}, {_date(last, today)}"
-    start = str(first.day) if first.replace(day=1) == last.replace(day=1) else _date(first, last)
-    return _("{}, {} to {}").format(length, start, _date(last, today))
+        return f"{length}, {_format_day(last, today)}"
+    start = (
+        str(first.day) if first.replace(day=1) == last.replace(day=1) else _format_day(first, last)
+    )
+    return _("{}, {} to {}").format(length, start, _format_day(last, today))
 
 
-def _date(when: date, today: date) -> str:
+def _format_day(when: date, today: date) -> str:
     pattern = "d MMMM" if today.year == when.year else "d MMMM y"
     return str(format_date(when, pattern, locale=LOCALE))
 
 
-def _others(event: Event) -> Clause:
-    """Return what else a row stands for: an example of many moves, or a phrase's variants."""
+def _describe_others(event: Event) -> Clause:
+    """Describe a row's other events: an example for a summary, or else the phrase's variants."""
     if is_feed(event):
-        return _biggest_change(event)
+        return _feed_example(event)
     if is_summary(event):
         return put_into(_(", such as {}"), quote_claim(event, event.phrase))
     if not event.variants:
         return Clause()
     if event.is_offer and _count_quoted(event) == 1:
         ads = event.ads - event.parts[0].ads
-        counted = _counted(plural(ads, "{} other ad", "{} other ads"), event.parts[1:])
-        return _after_first(event, _also_in(event), counted) if ads else Clause()
+        counted = _shared_clause(plural(ads, "{} other ad", "{} other ads"), event.parts[1:])
+        return _after_first(event, _also_in_template(event), counted) if ads else Clause()
     return _further_quotes(event) if event.is_offer else _named_variants(event)
 
 
 def _after_first(row: Event, template: str, others: Clause) -> Clause:
-    """Return a row's other wordings, after words that go with the first wording."""
+    """Put `others` into a template whose own text is dropped if the first wording is withdrawn."""
     clause = put_into(template, others)
     before, _others, after = clause.parts
     return replace(clause, parts=(claim(row, before), others, claim(row, after)))
 
 
 def _named_variants(row: Event) -> Clause:
-    """Return the products or places in which the other wordings of a message differ."""
-    by_slot = dict[str, list[Event]]()
-    for part, slot in zip(row.parts[1:], _slots(row.phrase, row.variants), strict=False):
-        if len(slot.split()) <= _SLOT:  # A longer difference is a rewording or a misreading.
-            by_slot.setdefault(slot, []).append(part)
-    if not by_slot:
+    """Name the products or places of a phrase's variants: "; the same goes for York and Leeds"."""
+    parts_by_name = dict[str, list[Event]]()
+    for part, name in zip(row.parts[1:], _differing_words(row.phrase, row.variants), strict=False):
+        if (
+            len(name.split()) <= _MAX_DIFFERING_WORDS
+        ):  # A longer difference is a rewording or a misreading.
+            parts_by_name.setdefault(name, []).append(part)
+    if not parts_by_name:
         return Clause()
-    items = [_counted(isolate(slot), parts) for slot, parts in by_slot.items()]
-    named = [part.id for parts in by_slot.values() for part in parts]
-    if more := row.count - 1 - len(named):
-        unnamed = [part for part in row.parts[1:] if part.id not in named]
-        items.append(_counted(_("{} more").format(number(more)), unnamed))
+    items = [_shared_clause(isolate(name), parts) for name, parts in parts_by_name.items()]
+    named_ids = [part.id for parts in parts_by_name.values() for part in parts]
+    if more := row.count - 1 - len(named_ids):
+        unnamed = [part for part in row.parts[1:] if part.id not in named_ids]
+        items.append(_shared_clause(_("{} more").format(number(more)), unnamed))
     return put_into(_("; the same goes for {}"), series_of(items))
 
 
-def _biggest_change(feed: Event) -> Clause:
+def _feed_example(feed: Event) -> Clause:
     if not (feed.opened and _count_quoted(feed)):
         return Clause((_(", each small or in few of its ads"),))
     first = replace(feed.opened[0], brand=_("it"))
     return put_into(_("; for example, {}"), describe_move(first, first.day).clause or Clause())
 
 
-def _also_in(change: Event) -> str:
-    """Return the clause for a change's other wordings. Only equal claims are called the same."""
-    is_same = all(one.row is change.row for one in change.parts)
+def _also_in_template(change: Event) -> str:
+    """Return the template for a change's other wordings. "The same" needs moves of one kind."""
+    is_same = all(part.row is change.row for part in change.parts)
     return _("; the same change is in {}") if is_same else _("; that amount is also new in {}")
 
 
 def _further_quotes(event: Event) -> Clause:
-    """Return the first few other ads of a folded row, and the number of the rest."""
-    first = event.variants[:_QUOTED]
+    """Quote a row's next few wordings without their common prefix, and count the remainder."""
+    variants = event.variants[:_MAX_QUOTES]
     headline = plain(event.phrases[0].headline) + JOINT
     opening = event.phrase.removesuffix(plain(event.phrases[0].text))
-    shared = opening if opening.endswith(JOINT) else headline
+    prefix = opening if opening.endswith(JOINT) else headline
     quotes = [
-        quote_claim(part, one.removeprefix(shared if one.startswith(shared) else headline))
-        for place, (part, one) in enumerate(zip(event.parts[1:], first, strict=False))
-        if not _is_within(one, [event.phrase, *first[:place]])
+        quote_claim(part, variant.removeprefix(prefix if variant.startswith(prefix) else headline))
+        for index, (part, variant) in enumerate(zip(event.parts[1:], variants, strict=False))
+        if not _is_quoted_in(variant, [event.phrase, *variants[:index]])
     ]
-    repeated = len(event.opened[1 + _QUOTED :]) - len(_unquoted_members(event))
-    if more := event.count - 1 - len(first) - repeated:
-        quotes.append(_counted(_("{} more").format(number(more)), event.parts[1 + len(first) :]))
-    words = _also_in(event) if event.old_phrase else _("; also {}")
-    return _after_first(event, words, series_of(quotes)) if quotes else Clause()
+    repeated = len(event.opened[1 + _MAX_QUOTES :]) - len(_unquoted_members(event))
+    if more := event.count - 1 - len(variants) - repeated:
+        quotes.append(
+            _shared_clause(_("{} more").format(number(more)), event.parts[1 + len(variants) :])
+        )
+    template = _also_in_template(event) if event.old_phrase else _("; also {}")
+    return _after_first(event, template, series_of(quotes)) if quotes else Clause()
 
 
-def _slots(phrase: str, variants: Iterable[str]) -> Sequence[str]:
+def _differing_words(phrase: str, variants: Iterable[str]) -> Sequence[str]:
     return [
-        " ".join(one.text.strip() for one in changes(phrase, other) if not one.was) or other
-        for other in variants
+        " ".join(segment.text.strip() for segment in changes(phrase, variant) if not segment.was)
+        or variant
+        for variant in variants
     ]
 
 
-def _evidence(event: Event) -> str:
+def _quote_old_phrase(event: Event) -> str:
     """Return the old ad's words, if they differ from the quoted ones in more than the amount."""
-    old, new = (re.sub(r"[\d.,]+", "", one).casefold() for one in (event.old_phrase, event.phrase))
+    old, new = (
+        re.sub(r"[\d.,]+", "", text).casefold() for text in (event.old_phrase, event.phrase)
+    )
     return "" if old == new else _("Before: {}").format(_quoted(event.old_phrase))
 
 

@@ -1,7 +1,8 @@
-"""Rows for the readers of many domains. Each is a sentence that names its domain.
+"""Describe news rows as full sentences that name their domain, for views of many domains.
 
-A domain's own page can say "Somebody else: Summit has 14 new ads". An inbox says "Somebody else,
-Summit, has 14 new ads for oak.example".
+A domain's own page can say "Somebody else: Summit has 14 new ads". The inbox, notifications and
+reports say "Somebody else, Summit, has 14 new ads for oak.example". In the templates, `{what}` is
+the link text: an advertiser's name or a number of ads.
 """
 
 from collections.abc import Callable, Mapping, Sequence
@@ -25,7 +26,7 @@ from ppcfetch.tracking.news.words.line import Line, fill_in
 from ppcfetch.verdicts import Verdict
 from ppcfetch.words import LOCALE, _, isolate, plural
 
-_ACCOUNTS = {
+_SUBJECTS_BY_VERDICT = {
     Verdict.OTHER: _("Somebody else, {what},"),
     Verdict.OWN: _("An own account, {what},"),
     Verdict.PARTNER: _("A partner, {what},"),
@@ -33,24 +34,24 @@ _ACCOUNTS = {
 
 
 def describe_row(event: Event, now: datetime | None = None) -> Line:
-    """Return a row that has its details as a sentence. `now` is as for `describe`."""
+    """Describe a row whose details are loaded. With `now`, dates may be relative ("Thursday")."""
     line = describe(event, now)
-    if line.is_sentence or event.kind not in _SENTENCES or is_routine(event):
+    if line.is_sentence or event.kind not in _TEMPLATE_BUILDERS or is_routine(event):
         return line
-    sentence = _SENTENCES[event.kind](event, archive_day(now) if now else None)
-    whole = fill_in(sentence, line.subject, domain=event.title, ads=count_ads(event.ads))
-    rest = whole.rest + (line.rest if event.finding else "")
-    for found in filter(None, (one.finding for one in event.parts)):
-        rest += _(", and {}").format(isolate(found.claim))
-    rest += describe_later_ads(event)
+    template = _TEMPLATE_BUILDERS[event.kind](event, archive_day(now) if now else None)
+    sentence = fill_in(template, line.subject, domain=event.title, ads=count_ads(event.ads))
+    suffix = sentence.rest + (line.rest if event.finding else "")
+    for finding in filter(None, (part.finding for part in event.parts)):
+        suffix += _(", and {}").format(isolate(finding.claim))
+    suffix += describe_later_ads(event)
     has_days = event.kind is Kind.ADVERTISER_QUIET
-    return replace(line, event=whole.event, rest=rest, is_sentence=True, has_days=has_days)
+    return replace(line, event=sentence.event, rest=suffix, is_sentence=True, has_days=has_days)
 
 
 def count_rows(rows: Sequence[Event]) -> str:
-    """Return what some rows are, such as "2 updates and 5 minor changes"; nothing for none."""
+    """Summarise rows as, for example, "2 updates and 5 minor changes"; "" for no rows."""
     updates, minor = sum(map(is_update, rows)), sum(map(is_minor, rows))
-    ads = sum(one.new_ads for one in rows if is_routine(one))
+    ads = sum(row.new_ads for row in rows if is_routine(row))
     counts = (
         plural(updates, "{} update", "{} updates") if updates else "",
         plural(minor, "{} minor change", "{} minor changes") if minor else "",
@@ -59,9 +60,9 @@ def count_rows(rows: Sequence[Event]) -> str:
     return str(format_list(list(filter(None, counts)), locale=LOCALE))
 
 
-def _arrival(event: Event, today: date | None) -> str:
+def _arrival_template(event: Event, today: date | None) -> str:
     unknown = _("The advertiser {what}") if event.away_since else _("A new advertiser, {what},")
-    who = _ACCOUNTS[event.verdict] if event.verdict else unknown
+    who = _SUBJECTS_BY_VERDICT[event.verdict] if event.verdict else unknown
     where = "" if event.domain.advertiser_id else _(" for {domain}")
     if event.away_since:
         pause = _(" again, after a pause since {}").format(name_day(event.away_since, today))
@@ -71,33 +72,33 @@ def _arrival(event: Event, today: date | None) -> str:
     return who + _(" has run {ads}") + where + _(" since {}").format(name_day(event.day, today))
 
 
-def _new_ads(event: Event, today: date | None) -> str:
+def _new_ads_template(event: Event, today: date | None) -> str:
     ads = plural(event.ads, "{} new ad", "{} new ads")
-    has = _(" has {} for {{domain}}").format(ads)
-    return _ACCOUNTS[Verdict.OTHER] + has + date_if_late(event, today)
+    predicate = _(" has {} for {{domain}}").format(ads)
+    return _SUBJECTS_BY_VERDICT[Verdict.OTHER] + predicate + date_if_late(event, today)
 
 
-def _quiet(event: Event, today: date | None) -> str:
-    """Tell only what a check saw: ads may have run on, and left the archive before the next."""
-    who = _ACCOUNTS[event.verdict] if event.verdict else _("The account {what}")
+def _quiet_template(event: Event, today: date | None) -> str:
+    """Say only "last seen": ads may have run on, and left the archive before the next check."""
+    who = _SUBJECTS_BY_VERDICT[event.verdict] if event.verdict else _("The account {what}")
     where = "" if event.domain.advertiser_id else _(" for {domain}")
     when = _(" on {}").format(name_day(event.away_since or event.day, today))
     others = _("; other accounts still run ads") if event.running_ads else ""
     return who + _(" was last seen with an ad") + where + when + others
 
 
-def _takedown(event: Event, today: date | None) -> str:
-    stops = (_(", last shown on {}").format(name_day(one.day, today)) for one in event.parts[1:])
-    which = "".join(stops) or (_(", running or past") if event.ads > 1 else "")
-    return _("{domain} had ads removed: Google’s archive no longer lists {what}") + which
+def _takedown_template(event: Event, today: date | None) -> str:
+    stops = (_(", last shown on {}").format(name_day(stop.day, today)) for stop in event.parts[1:])
+    suffix = "".join(stops) or (_(", running or past") if event.ads > 1 else "")
+    return _("{domain} had ads removed: Google’s archive no longer lists {what}") + suffix
 
 
-_SENTENCES: Mapping[Kind, Callable[[Event, date | None], str]] = {
-    Kind.ADVERTISER_ACTIVE: _arrival,
-    Kind.NEW_ADS: _new_ads,
-    Kind.ADVERTISER_QUIET: _quiet,
+_TEMPLATE_BUILDERS: Mapping[Kind, Callable[[Event, date | None], str]] = {
+    Kind.ADVERTISER_ACTIVE: _arrival_template,
+    Kind.NEW_ADS: _new_ads_template,
+    Kind.ADVERTISER_QUIET: _quiet_template,
     Kind.BRAND: lambda *_any: "{what}",
-    Kind.TAKEN_DOWN: _takedown,
+    Kind.TAKEN_DOWN: _takedown_template,
     Kind.ADS_BACK: lambda *_any: _("The ads of {domain} are back: the archive lists {what} again"),
     Kind.ADS_MOVED: lambda *_any: _(
         "Since the takedown, {domain} has started {what} in another account"
