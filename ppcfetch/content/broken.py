@@ -1,8 +1,8 @@
-"""Recognise the archive's broken screenshot, and give an ad back what that screenshot replaced.
+"""Recognise the ad archive's broken screenshot, and restore the ad content that it replaced.
 
 In place of an ad, the archive sometimes shows a picture with only the labels of its own page, such
-as "Collapsed ad on mobile". One address of it is known, and is never requested. At any other
-address it is only recognised when its words are read. Either way it counts as a failed preview.
+as "Collapsed ad on mobile". One URL of that picture is known, and `previews` never requests it. At
+any other URL, `transcript` recognises it only after OCR. Either way it counts as a failed preview.
 """
 
 import json
@@ -20,12 +20,13 @@ from ppcfetch.words import _
 
 BROKEN = _("The archive shows a broken screenshot in place of this ad.")
 
-_KNOWN = re.compile(r"/simgad/6364307266515146391\b")
-_LABELS = re.compile(r"collapsed\s*ad\s*on|mobile|desktop|expanded\s*ad|more\W?_?vert")
-_MISREAD = 10
-"""Letters of the labels that may have been read wrong."""
+_BROKEN_URL_PATTERN = re.compile(r"/simgad/6364307266515146391\b")
+_LABELS_PATTERN = re.compile(r"collapsed\s*ad\s*on|mobile|desktop|expanded\s*ad|more\W?_?vert")
+_MAX_MISREAD = 10
+"""How many letters or digits may remain after removing the labels, to allow for OCR errors."""
 
-_GIVE_BACK = text("""
+# Restores one ad's previous text and picture, and marks its preview as failed.
+_RESTORE_CONTENT = text("""
 WITH replaced AS (
     DELETE FROM earlier_pictures
     WHERE advertiser_id = :advertiser_id AND creative_id = :creative_id AND replaced_at = :read_at
@@ -46,29 +47,37 @@ WHERE domain = :domain AND advertiser_id = :advertiser_id AND creative_id = :cre
 
 
 def is_broken_address(address: str | None) -> bool:
-    """Return whether a preview is the broken screenshot that is known by its address."""
-    return _KNOWN.search(address or "") is not None
+    """Return whether a preview URL is the known URL of the broken screenshot."""
+    return _BROKEN_URL_PATTERN.search(address or "") is not None
 
 
 def is_broken_text(found: Words | str) -> bool:
     """Return whether the words of a picture are only the labels of the broken screenshot."""
-    said = found.lower() if isinstance(found, str) else ""
-    return "collapsed ad" in said and sum(map(str.isalnum, _LABELS.sub("", said))) <= _MISREAD
+    lower = found.lower() if isinstance(found, str) else ""
+    return (
+        "collapsed ad" in lower
+        and sum(map(str.isalnum, _LABELS_PATTERN.sub("", lower))) <= _MAX_MISREAD
+    )
 
 
 def give_back(connection: Connection, ad: Row[Any], broken: bytes) -> None:
-    """Undo the reading that stored a broken screenshot in a locked row of `ad_content`."""
+    """Restore the text and picture that an ad had before the broken screenshot replaced them.
+
+    `ad` is a locked row of `ad_content`, and `broken` is the screenshot's hash.
+    """
     earlier = list(ad.earlier)
     was_replaced = (
         earlier and ad.read_at and datetime.fromisoformat(earlier[-1]["until"]) == ad.read_at
     )
-    said = earlier.pop() if was_replaced else {}
-    kept = {one.name: said[one.name] for one in fields(Words) if said.get(one.name)}
-    source = Source(said["words_from"]) if "words_from" in said else None
+    previous = earlier.pop() if was_replaced else {}
+    words = {
+        field.name: previous[field.name] for field in fields(Words) if previous.get(field.name)
+    }
+    source = Source(previous["words_from"]) if "words_from" in previous else None
     banner = None
-    if source is Source.PICTURE and "headline" not in kept:  # `earlier` calls this a description
-        banner, source = kept.pop("description", None), None
-    values = words_in(Words(**kept), source) | {"picture_text": banner}
+    if source is Source.PICTURE and "headline" not in words:  # `earlier` calls this a description
+        banner, source = words.pop("description", None), None
+    values = words_in(Words(**words), source) | {"picture_text": banner}
     values |= {
         **derived(values),
         **{
@@ -77,9 +86,9 @@ def give_back(connection: Connection, ad: Row[Any], broken: bytes) -> None:
         },
         "named_domain": domain_named_in({**values, "landing_url": ad.landing_url}),
         "earlier": json.dumps(earlier),
-        "captured_at": said.get("captured_at"),
+        "captured_at": previous.get("captured_at"),
         "lacks_words": not (source or banner),
     }
     connection.execute(
-        _GIVE_BACK, {**values, "problem": BROKEN, "tries": MAX_TRIES, "broken": broken}
+        _RESTORE_CONTENT, {**values, "problem": BROKEN, "tries": MAX_TRIES, "broken": broken}
     )

@@ -1,8 +1,9 @@
-"""Have the first few ads behind each mark of the demo's charts read, such as those of a cutback.
+"""On the demo site, download previews for the first few ads behind each chart marker.
 
-Workers normally read only the active ads and those that a signed-in person opens. A visitor of the
-demo who clicks an old mark would therefore find only blank cards. Sites with real ads do not use
-this module, because their requests to the archive are scarce.
+A marker links to the ads of an act (a launch, cutback or similar change in the number of ads).
+Workers normally download only active ads and those that a signed-in user opens, so a visitor who
+clicks an old marker would find blank cards. Sites with real ads do not use this module, because
+their requests to the ad archive are scarce.
 """
 
 from collections.abc import Iterator
@@ -25,11 +26,11 @@ from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.reading.selection import Span, read_events, with_details
 from ppcfetch.tracking.news.words.act_words import filters_for_act
 
-_ADS_PER_MARK = 4
-"""One row of cards. More would delay the demo's news, which waits for the active ads."""
+_SAMPLE_SIZE = 4
+"""Ads per marker: one row of cards. More would delay the news, which waits for the active ads."""
 
-# The limit keeps a sweep short during a large import. The marks of the domains that it skips lead
-# to a page that says that the ads are unread, as on a site with real ads.
+# The limit keeps each call short during a large import. For the skipped domains, markers lead to a
+# page that says that the ads are unread, as on a site with real ads.
 _SELECT_LATEST_COUNTS = text("""
 SELECT domain, fetch_id FROM domains JOIN domain_activity USING (domain)
 WHERE checked_at IS NOT NULL ORDER BY checked_at DESC LIMIT 20
@@ -37,10 +38,10 @@ WHERE checked_at IS NOT NULL ORDER BY checked_at DESC LIMIT 20
 
 
 class ChartSampler:
-    """Queues the reading of those ads after each check. A worker's sweeps call it."""
+    """Queues the sample ads of newly checked domains. Workers call it periodically."""
 
     def __init__(self, database: Engine, *, previews: int) -> None:
-        """`previews` is the most ads of a domain that are read unasked (`PPCFETCH_PREVIEWS`)."""
+        """`previews` limits the ads read automatically per domain (`PPCFETCH_PREVIEWS`)."""
         self._database = database
         self._previews = previews
         self._sampled_checks: set[int] = set()
@@ -69,12 +70,12 @@ def _read_samples(connection: Connection, domain: DomainName) -> Iterator[AdKey]
     events = read_events(connection, [domain], Span(), kinds=ACTS)
     for event in with_details(connection, events, ads=0):
         if event.act:
-            for stored in list_ads(connection, _query_of_mark(event, event.act), _ADS_PER_MARK).ads:
+            for stored in list_ads(connection, _marker_query(event, event.act), _SAMPLE_SIZE).ads:
                 yield stored.ad.advertiser_id, stored.ad.creative_id
 
 
-def _query_of_mark(event: Event, act: Act) -> AdQuery:
-    """Return the query of the list that an event's mark links to."""
+def _marker_query(event: Event, act: Act) -> AdQuery:
+    """Return the query for the ads that an event's chart marker links to."""
     filters = filters_for_act(event, act)
     if cohort := Cohort.parse(filters):
         ad_format = AdFormat(filters["format"]) if "format" in filters else None

@@ -1,8 +1,9 @@
-"""An ad is read once, however many targets list it: its domains, and its advertiser.
+"""Keep two jobs from downloading the same ad's preview at the same time.
 
-Triggers keep its rows in `ad_content` equal, whichever target comes first and whoever writes them
-(`share_content` and `inherit_content` in the schema). Here, the jobs of these targets keep out of
-each other's way while a preview is on its way there.
+An ad can be listed under several targets (its domains and its advertiser), each with its own
+preview job and its own row in `ad_content`. The triggers `share_content` and `inherit_content` keep
+those rows equal, whichever is written first, so one download is enough. A job in `previews`
+therefore reserves such an ad until it has stored the result.
 """
 
 from collections.abc import Collection, Sequence
@@ -14,7 +15,7 @@ from ppcfetch.content.window import DueAd, due_ads, due_among
 from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.queue.lease import Lease
 
-_OTHER_TARGETS = text("""
+_SELECT_OTHER_TARGETS = text("""
 SELECT DISTINCT other.domain
 FROM unnest(CAST(:advertisers AS text[]), CAST(:creatives AS text[])) AS ad (advertiser, creative)
 CROSS JOIN LATERAL (
@@ -24,7 +25,9 @@ CROSS JOIN LATERAL (
 WHERE other.domain <> :domain
 """)
 
-_CLAIM = text("""
+# Another job's reservation is valid only while that job is running under the lease that made it.
+# `fence` is the number of that lease.
+_RESERVE_ADS = text("""
 INSERT INTO preview_claims AS held (advertiser_id, creative_id, job_id, fence)
 SELECT advertiser, creative, :job, :fence
 FROM unnest(CAST(:advertisers AS text[]), CAST(:creatives AS text[])) AS ad (advertiser, creative)
@@ -35,11 +38,11 @@ WHERE held.job_id = :job OR NOT EXISTS (
 )
 """)
 
-_RELEASE = text("""
+_RELEASE_ADS = text("""
 DELETE FROM preview_claims WHERE job_id = :job AND creative_id = ANY(CAST(:creatives AS text[]))
 """)
 
-_FORGET_ENDED = text("""
+_DELETE_STALE_RESERVATIONS = text("""
 DELETE FROM preview_claims WHERE (advertiser_id, creative_id) IN (
     SELECT advertiser_id, creative_id FROM preview_claims held
     WHERE NOT EXISTS (
@@ -49,63 +52,69 @@ DELETE FROM preview_claims WHERE (advertiser_id, creative_id) IN (
 )
 """)
 
-_IN_LINE = text("SELECT domain FROM preview_backlog WHERE domain = ANY(CAST(:targets AS text[]))")
+_SELECT_QUEUED_TARGETS = text(
+    "SELECT domain FROM preview_backlog WHERE domain = ANY(CAST(:targets AS text[]))"
+)
 
 
 class Claims:
-    """The ads of other targets too that one run of a job is reading."""
+    """The reservations that one run of a job holds on ads shared with other targets."""
 
     def __init__(self, database: Engine, lease: Lease) -> None:
         self._database = database
         self._domain = lease.job.task["domain"]
         self._holder = {"domain": self._domain, "job": lease.job.id, "fence": lease.fence}
-        self._held: set[DueAd] = set()
+        self._reserved_ads: set[DueAd] = set()
         self._other_targets: set[str] = set()
 
     def take(self, ads: Sequence[DueAd]) -> Sequence[DueAd] | None:
-        """Claim the ads of one preview, and return those that nobody has read meanwhile.
+        """Reserve ads that share a preview, and return the ads that still need downloading.
 
-        Return None if another job is reading one. Ads of a single target need no claim.
+        Return None if another job has reserved any of them. Ads listed under a single target need
+        no reservation.
         """
-        values = self._values(ads)
+        parameters = self._parameters(ads)
         with translated(), self._database.connect() as connection:
-            others = connection.scalars(_OTHER_TARGETS, values).all()
-        if not others:
+            other_targets = connection.scalars(_SELECT_OTHER_TARGETS, parameters).all()
+        if not other_targets:
             return ads
         with translated(), self._database.begin() as connection:
-            is_free = connection.execute(_CLAIM, values).rowcount == len(ads)
-            keys = due_among(connection, self._domain, [ad.key for ad in ads])
-            due = [ad for ad in ads if is_free and ad.key in keys]
-            if done := [ad for ad in ads if ad not in due]:
-                connection.execute(_RELEASE, self._values(done))
-        self._held.update(due)
-        self._other_targets.update(others)
-        return due if is_free else None
+            is_free = connection.execute(_RESERVE_ADS, parameters).rowcount == len(ads)
+            due_keys = due_among(connection, self._domain, [ad.key for ad in ads])
+            ads_to_read = [ad for ad in ads if is_free and ad.key in due_keys]
+            if skipped_ads := [ad for ad in ads if ad not in ads_to_read]:
+                connection.execute(_RELEASE_ADS, self._parameters(skipped_ads))
+        self._reserved_ads.update(ads_to_read)
+        self._other_targets.update(other_targets)
+        return ads_to_read if is_free else None
 
     def give_back(self, ads: Collection[DueAd]) -> None:
-        """Let other jobs read ads whose request has to wait."""
-        if not self._held.isdisjoint(ads):
+        """Release ads whose download must wait for the rate limit, so other jobs can try."""
+        if not self._reserved_ads.isdisjoint(ads):
             with translated(), self._database.begin() as connection:
                 self.release(connection, ads)
 
     def release(self, connection: Connection, ads: Collection[DueAd]) -> None:
-        """End the claims of ads that this transaction stores, and those of runs that have ended."""
-        if not self._held.isdisjoint(ads):
-            connection.execute(_RELEASE, self._values(ads))
-            connection.execute(_FORGET_ENDED)
+        """Release ads in the caller's transaction, and delete reservations of ended runs."""
+        if not self._reserved_ads.isdisjoint(ads):
+            connection.execute(_RELEASE_ADS, self._parameters(ads))
+            connection.execute(_DELETE_STALE_RESERVATIONS)
 
     def recount_others(self, window: int) -> None:
-        """Correct how much is left to read of the other targets of ads that were just stored."""
+        """Update the pending counts of the other targets that share the ads just stored.
+
+        `window` is the maximum number of ads per target that are read automatically.
+        """
         targets, self._other_targets = list(self._other_targets), set()
         if not targets:
             return
         with translated(), self._database.connect() as connection:
-            in_line = connection.scalars(_IN_LINE, {"targets": targets}).all()
-        for target in in_line:
+            queued_targets = connection.scalars(_SELECT_QUEUED_TARGETS, {"targets": targets}).all()
+        for target in queued_targets:
             with translated(), self._database.begin() as connection:
                 note_left(connection, target, due_ads(connection, target, window))
 
-    def _values(self, ads: Collection[DueAd]) -> dict[str, object]:
+    def _parameters(self, ads: Collection[DueAd]) -> dict[str, object]:
         return {
             **self._holder,
             "advertisers": [ad.advertiser_id for ad in ads],

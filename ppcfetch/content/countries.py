@@ -1,9 +1,9 @@
-"""Find out in which countries and on which platforms a domain's newest ads are shown.
+"""The job that finds out in which countries and on which platforms a domain's ads are shown.
 
-A search can be limited to such a placement, and lists the most recently shown ads first, as all
-searches do. So an ad that it has passed without listing it was not shown there.
-An ad that the archive has dropped usually looks the same. Such lists have been seen out of order,
-and then only their end shows that an ad is not among them.
+A search of the ad archive can be filtered by one placement: a country or platform, such as `DE` or
+`youtube`. Results come most recently shown first. So once a search has gone past an ad's last-shown
+time without listing the ad, the ad was not shown there (or the archive has dropped it). Results are
+sometimes out of order; then only reaching their end proves that an ad is absent.
 """
 
 import json
@@ -28,19 +28,19 @@ from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.queue.postgres.kinds import Steps
 from ppcfetch.queue.worker_ports import Run
 
-_CURRENT = text(f"""
+_SELECT_ACTIVE_ADS = text(f"""
 SELECT advertiser_id, creative_id, last_shown FROM ({CURRENT}) newest
 """)  # noqa: S608 -- our own names
 
-_NEWEST = text(NEWEST)
+_SELECT_NEWEST_ADS = text(NEWEST)
 
-# After a takedown no search lists their ads, wherever those were shown.
-_REMOVED = text("""
+# The archive has taken down these advertisers' ads, so their absence from a search proves nothing.
+_SELECT_REMOVED_ADVERTISERS = text("""
 SELECT advertiser_id FROM domain_advertisers WHERE domain = :domain AND is_removed
 """)
 
-# The preview of an ad may not have been read yet. Where it was once shown, it stays shown.
-_STORE = text("""
+# Adds placements and never removes any. Inserts the row if the ad's preview has not been read yet.
+_MERGE_PLACEMENTS = text("""
 INSERT INTO ad_content AS held (
     domain, advertiser_id, creative_id, countries, platforms, looked_up, looked_up_at
 )
@@ -58,12 +58,12 @@ SET countries = united(excluded.countries, held.countries),
 
 @dataclass(frozen=True, slots=True)
 class Placements:
-    """Where an ad was found to be shown; None says nothing."""
+    """The countries and platforms in which an ad was found; None means unknown."""
 
     countries: Sequence[str] | None = None
     platforms: Sequence[str] | None = None
     looked_up: Sequence[str] = ()
-    """The placements of which it is now known whether the ad was shown there."""
+    """The placements with a definite result, whether shown or not shown."""
 
 
 def read_countries(
@@ -75,34 +75,41 @@ def read_countries(
     window: int,
     countries: Sequence[str],
 ) -> Iterator[None]:
-    """Search each placement, one step a page, then store where the ads are shown.
+    """Search each placement, yielding after each page, then store where the ads are shown.
 
-    A job that a person asked for names its placements and its number of ads. Any other looks up
-    the active ads of the `window` in `countries`, among which there may be platforms.
+    A job requested by a user specifies its placements and number of ads. An automatic job searches
+    for up to `window` active ads in `countries`, which may also include platforms.
     Raises: LeaseLost, Retryable, Permanent; `queue.outcome.decide` says what each means.
     """
-    task, found = run.lease.job.task, run.lease.job.checkpoint
+    task, checkpoint = run.lease.job.task, run.lease.job.checkpoint
     domain, placements = DomainName(task["domain"]), task.get("placements", countries)
-    if "times" not in found:  # also the checkpoint of an earlier release
-        found = _ads_of(database, domain, window, task.get("ads"))
-    left = [placement for placement in placements if placement not in found["shown"]]
-    while left:
-        found = yield from _search_on(run, domain, left[0], found, access=access)
-        left = [placement for placement in left if placement not in found["shown"]]
-        if left:
-            steps.save(run, found)
+    if "times" not in checkpoint:  # also the checkpoint of an earlier release
+        checkpoint = _initial_checkpoint(database, domain, window, task.get("ads"))
+    remaining = [placement for placement in placements if placement not in checkpoint["shown"]]
+    while remaining:
+        checkpoint = yield from _search_next_page(
+            run, domain, remaining[0], checkpoint, access=access
+        )
+        remaining = [placement for placement in remaining if placement not in checkpoint["shown"]]
+        if remaining:
+            steps.save(run, checkpoint)
             yield
-    write = partial(_store, domain=domain, found=found, placements=placements)
+    write = partial(_store_results, domain=domain, checkpoint=checkpoint, placements=placements)
     steps.save(run, {}, write=write, ended=True)
 
 
-def _ads_of(
-    database: Engine, domain: DomainName, window: int, asked: int | None
+def _initial_checkpoint(
+    database: Engine, domain: DomainName, window: int, ad_count: int | None
 ) -> Mapping[str, Any]:
-    """Return the first checkpoint: the ads, when each was last shown, and nothing found yet."""
-    statement = _CURRENT if asked is None else _NEWEST
+    """Select the ads to search for, and return the job's starting state.
+
+    `ads` has their IDs, and `times` their last-shown timestamps. For each finished placement,
+    `shown` gets the indexes of the ads found, and `reached` the timestamp that the search went back
+    to. While a placement is being searched, `search` holds its paging state.
+    """
+    statement = _SELECT_ACTIVE_ADS if ad_count is None else _SELECT_NEWEST_ADS
     with translated(), database.connect() as connection:
-        rows = connection.execute(statement, window_of(domain.name, asked or window)).all()
+        rows = connection.execute(statement, window_of(domain.name, ad_count or window)).all()
     return {
         "ads": [[row.advertiser_id, row.creative_id] for row in rows],
         "times": [row.last_shown and row.last_shown.timestamp() for row in rows],
@@ -111,11 +118,16 @@ def _ads_of(
     }
 
 
-def _search_on(
-    run: Run, domain: DomainName, placement: str, found: Mapping[str, Any], *, access: ArchiveAccess
+def _search_next_page(
+    run: Run,
+    domain: DomainName,
+    placement: str,
+    checkpoint: Mapping[str, Any],
+    *,
+    access: ArchiveAccess,
 ) -> Generator[None, None, Mapping[str, Any]]:
-    """Return the checkpoint after the next page of a search; it names ads by their places."""
-    search = found.get("search")
+    """Fetch the next page of results for a placement, and return the updated checkpoint."""
+    search = checkpoint.get("search")
     if not search or search["placement"] != placement:
         search = {"placement": placement, "cursor": None, "pages": 0, "listed": []}
     query = search_in(domain, placement)
@@ -125,35 +137,38 @@ def _search_on(
         rejected = search.get("rejected_after", [])
         if search["cursor"] is None or search["pages"] in rejected or len(rejected) >= MAX_RESTARTS:
             raise
-        # A cursor may not outlast a long rest.
-        again = {
+        # The cursor may have expired while the job was postponed, so restart at the first page.
+        restart = {
             "cursor": None,
             "pages": 0,
             "passed": None,
             "rejected_after": [*rejected, search["pages"]],
         }
-        return {**found, "search": {**search, **again}}
-    ads, on_page = found["ads"], {ad.creative_id for ad in page.ads}
-    places = (place for place, (_, creative) in enumerate(ads) if creative in on_page)
-    listed, pages = sorted({*search["listed"], *places}), search["pages"] + 1
-    ceiling = search.get("passed") and datetime.fromtimestamp(search["passed"], UTC)
-    is_unordered = search.get("is_unordered") or without_strays(times_of(page.ads), ceiling) is None
+        return {**checkpoint, "search": {**search, **restart}}
+    ads, page_ids = checkpoint["ads"], {ad.creative_id for ad in page.ads}
+    indexes = (index for index, (_, creative) in enumerate(ads) if creative in page_ids)
+    listed, pages = sorted({*search["listed"], *indexes}), search["pages"] + 1
+    cutoff = search.get("passed") and datetime.fromtimestamp(search["passed"], UTC)
+    is_unordered = search.get("is_unordered") or without_strays(times_of(page.ads), cutoff) is None
     back_to = None if is_unordered else reached(page.ads)
-    # Seconds since 1970. An ad without a date is only passed at the end.
-    passed = -1 if page.next_cursor is None else back_to.timestamp() if back_to else None
+    # The Unix time that the search has gone back to. At the end of the results it is -1, which also
+    # rules out undated ads, whose time counts as 0.
+    reached_at = -1 if page.next_cursor is None else back_to.timestamp() if back_to else None
     if (
         len(listed) == len(ads)
-        or (passed is not None and all((time or 0) > passed for time in found["times"]))
+        or (
+            reached_at is not None and all((time or 0) > reached_at for time in checkpoint["times"])
+        )
         or pages >= most_pages(len(ads))
     ):
         return {
-            **found,
+            **checkpoint,
             "search": None,
-            "shown": {**found["shown"], placement: listed},
-            "reached": {**found["reached"], placement: passed},
+            "shown": {**checkpoint["shown"], placement: listed},
+            "reached": {**checkpoint["reached"], placement: reached_at},
         }
     search = {**search, "cursor": page.next_cursor, "pages": pages, "listed": listed}
-    return {**found, "search": {**search, "passed": passed, "is_unordered": is_unordered}}
+    return {**checkpoint, "search": {**search, "passed": reached_at, "is_unordered": is_unordered}}
 
 
 def add_placements(connection: Connection, domain: str, ads: Mapping[AdKey, Placements]) -> None:
@@ -163,45 +178,54 @@ def add_placements(connection: Connection, domain: str, ads: Mapping[AdKey, Plac
         for (advertiser, creative), placements in ads.items()
     ]
     lock_advertisers(connection, (advertiser for advertiser, _creative in ads))
-    connection.execute(_STORE, {"domain": domain, "ads": json.dumps(rows)})
+    connection.execute(_MERGE_PLACEMENTS, {"domain": domain, "ads": json.dumps(rows)})
 
 
-def _store(
-    connection: Connection, domain: DomainName, found: Mapping[str, Any], placements: Sequence[str]
+def _store_results(
+    connection: Connection,
+    domain: DomainName,
+    checkpoint: Mapping[str, Any],
+    placements: Sequence[str],
 ) -> None:
-    shown = {placement: set(found["shown"][placement]) for placement in placements}
-    removed = set(connection.scalars(_REMOVED, {"domain": domain.name}))
+    indexes_by_placement = {
+        placement: set(checkpoint["shown"][placement]) for placement in placements
+    }
+    removed_advertisers = set(
+        connection.scalars(_SELECT_REMOVED_ADVERTISERS, {"domain": domain.name})
+    )
     ads = {}
-    for place, (advertiser, creative) in enumerate(found["ads"]):
-        answers = {
-            placement: place in listed
-            for placement, listed in shown.items()
-            if place in listed
+    for index, (advertiser, creative) in enumerate(checkpoint["ads"]):
+        was_shown_in = {
+            placement: index in listed
+            for placement, listed in indexes_by_placement.items()
+            if index in listed
             or (
-                advertiser not in removed
-                and _would_list(placement, found["reached"][placement], found["times"][place])
+                advertiser not in removed_advertisers
+                and _would_list(
+                    placement, checkpoint["reached"][placement], checkpoint["times"][index]
+                )
             )
         }
-        if answers:
-            ads[advertiser, creative] = _placements(answers)
+        if was_shown_in:
+            ads[advertiser, creative] = _to_placements(was_shown_in)
     add_placements(connection, domain.name, ads)
 
 
-def _would_list(placement: str, passed: float | None, last_shown: float | None) -> bool:
+def _would_list(placement: str, reached_at: float | None, last_shown: float | None) -> bool:
     """Return whether a search would have listed an ad, had it been shown in the placement."""
     if is_platform(placement) and (last_shown or inf) < PLATFORMS_BEGIN.timestamp():
         return False
-    return passed is not None and (last_shown or 0) > passed
+    return reached_at is not None and (last_shown or 0) > reached_at
 
 
-def _placements(answers: Mapping[str, bool]) -> Placements:
-    """Return what follows from whether an ad was shown in each of some placements."""
+def _to_placements(was_shown_in: Mapping[str, bool]) -> Placements:
+    """Split results such as `{"DE": True, "youtube": False}` into countries and platforms."""
 
-    def shown_among(asked: Collection[str]) -> Sequence[str] | None:
-        return [one for one in asked if answers[one]] if asked else None
+    def shown_among(codes: Collection[str]) -> Sequence[str] | None:
+        return [code for code in codes if was_shown_in[code]] if codes else None
 
     return Placements(
-        countries=shown_among([one for one in answers if not is_platform(one)]),
-        platforms=shown_among([one for one in answers if is_platform(one)]),
-        looked_up=list(answers),
+        countries=shown_among([code for code in was_shown_in if not is_platform(code)]),
+        platforms=shown_among([code for code in was_shown_in if is_platform(code)]),
+        looked_up=list(was_shown_in),
     )

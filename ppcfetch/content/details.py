@@ -1,4 +1,8 @@
-"""Read what the archive's own page of an ad says: of one ad, or of many for evidence."""
+"""Worker jobs that download and store an ad's details: its countries, variants and audience.
+
+Details come from the ad's own page in the ad archive, at one request per ad. `read_details` handles
+one ad, and `read_many_details` many ads of an advertiser, for an evidence export.
+"""
 
 import json
 from collections.abc import Generator, Iterator, Mapping
@@ -17,23 +21,24 @@ from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.queue.postgres.kinds import Steps
 from ppcfetch.queue.worker_ports import Run
 
-_HELD = text("""
+_SELECT_DETAILS = text("""
 SELECT details FROM ad_details WHERE advertiser_id = :advertiser AND creative_id = :creative
 """)
 
-_DOMAINS = text("""
+_SELECT_AD_DOMAINS = text("""
 SELECT domain FROM ads WHERE advertiser_id = :advertiser AND creative_id = :creative ORDER BY domain
 """)
 
-_STORE = text("""
+_UPSERT_DETAILS = text("""
 INSERT INTO ad_details (advertiser_id, creative_id, details, summary)
 VALUES (:advertiser, :creative, :details, :summary)
 ON CONFLICT (advertiser_id, creative_id) DO UPDATE
 SET read_at = clock_timestamp(), details = excluded.details, summary = excluded.summary
 """)
 
-# Nothing is asked for an account that was disabled or deleted meanwhile.
-_LACKING = text("""
+# Selects the next ad to fetch, plus one to show whether it is the last. `:domain` is the
+# advertiser's ID. Selects nothing if the requesting user has been disabled or deleted.
+_SELECT_ADS_WITHOUT_DETAILS = text("""
 SELECT creative FROM unnest(CAST(:creatives AS text[])) WITH ORDINALITY AS wanted (creative, place)
 WHERE NOT EXISTS (
     SELECT FROM ad_details WHERE advertiser_id = :domain AND creative_id = creative
@@ -43,12 +48,12 @@ ORDER BY place LIMIT 2
 
 
 class AdPages(Protocol):
-    """The archive's own pages of ads."""
+    """A client for the archive's detail pages of single ads."""
 
     def details(self, advertiser_id: str, creative_id: str, *, via: str) -> AdDetails:
-        """Return what the page of an ad says.
+        """Fetch an ad's details over the network route `via`, such as a proxy.
 
-        Raises: PreviewGone if it has none; what `Archive.page` raises.
+        Raises: PreviewGone if the ad has no page; whatever `Archive.page` raises.
         """
         ...
 
@@ -56,13 +61,15 @@ class AdPages(Protocol):
 def read_details(
     run: Run, *, ad_pages: AdPages, access: ArchiveAccess, steps: Steps
 ) -> Iterator[None]:
-    """Store the details of one ad. That a provider gave none is for its page, not for operators.
+    """Fetch and store the details of one ad.
 
+    If the provider returns no details, the job still succeeds, so as not to concern operators. The
+    error is saved in the job's checkpoint, for the ad's web page to show.
     Raises: LeaseLost, Retryable, Permanent; `queue.outcome.decide` says what each means.
     """
     ad = dict(run.lease.job.task)
     try:
-        details = yield from _ask(run, ad, ad_pages, access)
+        details = yield from _fetch_details(run, ad, ad_pages, access)
     except Permanent as failure:
         if not isinstance(failure.__cause__, DetailsFailed):
             raise
@@ -74,31 +81,34 @@ def read_details(
 def read_many_details(
     run: Run, *, ad_pages: AdPages, access: ArchiveAccess, database: Engine, steps: Steps
 ) -> Iterator[None]:
-    """Store the details of those ads of an advertiser that still lack them, one step each.
+    """Fetch and store the missing details of the job's ads, saving progress after each ad.
 
-    An ad whose request fails for good is skipped, and goes on lacking them. Only if the source
-    rejects or garbles all of them does the job fail.
+    An ad whose request fails permanently is skipped. Such failures fail the job only if the archive
+    or provider rejects or garbles all of the ads.
     Raises: LeaseLost, Retryable, Permanent; `queue.outcome.decide` says what each means.
     """
     task = dict(run.lease.job.task)
     while True:
         skipped = run.lease.job.checkpoint.get("skipped", [])
-        left = [one for one in task["creatives"] if one not in skipped]
+        ad_ids = [ad_id for ad_id in task["creatives"] if ad_id not in skipped]
         with translated(), database.connect() as connection:
-            lacking = connection.scalars(_LACKING, task | {"creatives": left}).all()
-        if not lacking:
+            next_ids = connection.scalars(
+                _SELECT_ADS_WITHOUT_DETAILS, task | {"creatives": ad_ids}
+            ).all()
+        if not next_ids:
             steps.save(run, {"skipped": skipped}, ended=True)
             return
-        ad, is_last = {"advertiser": task["domain"], "creative": lacking[0]}, len(lacking) == 1
+        ad, is_last = {"advertiser": task["domain"], "creative": next_ids[0]}, len(next_ids) == 1
         try:
-            details = yield from _ask(run, ad, ad_pages, access)
+            details = yield from _fetch_details(run, ad, ad_pages, access)
         except CeilingReached:
             raise
         except Permanent as failure:
-            is_fault = len(left) == 1 and not isinstance(failure.__cause__, DetailsFailed)
-            if is_fault or (failure.is_doubtful and not run.lease.job.attempts):
+            all_failed = len(ad_ids) == 1 and not isinstance(failure.__cause__, DetailsFailed)
+            # A doubtful failure may be temporary, so let the queue retry the job once.
+            if all_failed or (failure.is_doubtful and not run.lease.job.attempts):
                 raise
-            steps.save(run, {"skipped": [*skipped, lacking[0]]}, ended=is_last)
+            steps.save(run, {"skipped": [*skipped, next_ids[0]]}, ended=is_last)
         else:
             write = partial(store_details, ad=ad, details=details)
             steps.save(run, {"skipped": skipped}, write=write, ended=is_last)
@@ -107,7 +117,7 @@ def read_many_details(
         yield
 
 
-def _ask(
+def _fetch_details(
     run: Run, ad: Mapping[str, str], ad_pages: AdPages, access: ArchiveAccess
 ) -> Generator[None, None, AdDetails]:
     def request(via: str) -> AdDetails:
@@ -116,26 +126,26 @@ def _ask(
         except DetailsFailed as failure:
             raise Permanent(str(failure)) from failure
         except PreviewGone:
-            return AdDetails()  # that nothing is known is worth keeping as well
+            return AdDetails()  # an empty result is worth storing too
 
     return (yield from ask_archive(run, request, access=access))
 
 
 def store_details(connection: Connection, ad: Mapping[str, str], details: AdDetails) -> None:
-    """Store details without forgetting earlier ones, also where filters and exports find them."""
+    """Merge details into the stored ones, and copy their placements for filters and exports."""
     if details.warnings:
         structlog.get_logger().warning(
             "details.repaired", ad=ad["creative"], warnings=details.warnings
         )
     looked_up = [ALL_COUNTRIES] if details.countries and not details.lacks_country else []
-    if (held := connection.scalar(_HELD, ad)) is not None:
-        details = details.completed_by(AdDetails.from_json(held))
-    stored, summary = json.dumps(details.to_json()), json.dumps(details.summary.to_json())
-    connection.execute(_STORE, {**ad, "details": stored, "summary": summary})
+    if (previous := connection.scalar(_SELECT_DETAILS, ad)) is not None:
+        details = details.completed_by(AdDetails.from_json(previous))
+    payload, summary = json.dumps(details.to_json()), json.dumps(details.summary.to_json())
+    connection.execute(_UPSERT_DETAILS, {**ad, "details": payload, "summary": summary})
     if details.countries:
-        shown = {(ad["advertiser"], ad["creative"]): _placements(details, looked_up)}
-        for domain in connection.scalars(_DOMAINS, ad).all():
-            add_placements(connection, domain, shown)
+        placements_by_ad = {(ad["advertiser"], ad["creative"]): _placements(details, looked_up)}
+        for domain in connection.scalars(_SELECT_AD_DOMAINS, ad).all():
+            add_placements(connection, domain, placements_by_ad)
 
 
 def _placements(details: AdDetails, looked_up: list[str]) -> Placements:
@@ -143,5 +153,5 @@ def _placements(details: AdDetails, looked_up: list[str]) -> Placements:
 
     Platforms are only named for Europe, so those that are missing stay unknown.
     """
-    platforms = sorted(one for one, count in details.platforms.items() if count.is_some)
+    platforms = sorted(platform for platform, count in details.platforms.items() if count.is_some)
     return Placements(sorted(details.countries or ()), platforms or None, looked_up)

@@ -1,4 +1,9 @@
-"""The parts of a text ad, which follow from the place and colour of its lines in any language."""
+"""Split the OCR lines of a text ad's screenshot into the ad's fields, for `screenshots`.
+
+From the top, an ad shows a business name, a display URL (`address`), a blue headline, a grey
+description, and blue sitelinks (extra links). Fields are recognised by position and colour, so the
+rules work in any language.
+"""
 
 import re
 from collections.abc import Iterator, Sequence
@@ -9,39 +14,39 @@ from unicodedata import bidirectional
 from ppcfetch.archive.content import Words
 
 MAX_ABOVE_HEADLINE = 4
-"""A label, the business, the address, and what a logo may leave."""
+"""The lines allowed above the headline: a label, the business, the URL, and remains of a logo."""
 
-_ADDRESS = re.compile(r"\S*[^\W_]\.[^\W\d_]{2}\S*")
-_SAID = re.compile(r"[^\W_]|&")
-_DOTS = re.compile("[·•\N{HANGUL LETTER ARAEA}]")
+_URL_PATTERN = re.compile(r"\S*[^\W_]\.[^\W\d_]{2}\S*")
+_WORD_CHARACTER_PATTERN = re.compile(r"[^\W_]|&")
+_BULLET_PATTERN = re.compile("[·•\N{HANGUL LETTER ARAEA}]")
 _UNSPACED = r"[\u0e00-\u0e7f\u3000-\u30ff\u3400-\u9fff\uff00-\uffef]"
-"""Thai, Japanese and Chinese."""
-_MISREAD = (
+"""A character of Thai, Japanese or Chinese, which are written without spaces."""
+_OCR_CORRECTIONS = (
     (re.compile(r"[-–—]{2,}"), "–"),
     (re.compile(r"(?<=\w)['’]{2}(?=\w)"), "’"),
     (re.compile(r"\.{2,}$"), "..."),
     (re.compile(r"(?<=[\u3001\u3002\uff01\uff0c]) "), ""),
     (re.compile(rf"(?<={_UNSPACED})- | -(?={_UNSPACED})"), " - "),
 )
-"""Signs that are often doubled or cut short, and spaces beside wide characters."""
-_NO_SPACE = re.compile(
+"""Fixes for punctuation that OCR doubles or shortens, and for spaces beside wide characters."""
+_MID_WORD_BREAK_PATTERN = re.compile(
     rf"(?<=\w-)\n(?!(?:and|or|und|oder|en|of|och|og|eller|ja) )|(?<={_UNSPACED})\n(?![-–|] )"
     rf"|(?<![-–|])\n(?={_UNSPACED})"
 )
-"""Line breaks within a word. A hyphen before "and" stands for the end of one."""
-_INDENT = 20
+"""A line break that stands for no space, as in "low-/cost", but not in "pre-/and post-sale"."""
+_MARGIN_TOLERANCE = 20
 """By how many pixels letters at the same margin may differ; logos are wider."""
-_GAP = 20
-"""More pixels than this part two sitelinks in one line."""
-_SHADE = 22
-"""By how much the brightness of lines in the same ink may differ."""
-_PITCH = 2.1
+_SITELINK_GAP = 20
+"""A gap of more pixels than this separates two sitelinks in one line."""
+_SHADE_TOLERANCE = 22
+"""By how much the brightness of lines in the same colour may differ."""
+_MAX_PITCH = 2.1
 """Lines of one paragraph follow each other within this many times their height."""
 
 
 @dataclass(frozen=True, slots=True)
 class Word:
-    """A word and its place, in pixels of the enlarged picture."""
+    """A word and its horizontal extent, in pixels of the enlarged screenshot."""
 
     text: str
     left: int
@@ -60,21 +65,22 @@ class Line:
     shade: int = 0
     """The brightness of its darkest strokes."""
     has_stars: bool = False
+    """Whether the line shows a star rating."""
     is_right_to_left: bool = False
     """Whether the ad is read from the right."""
 
     @property
     def text(self) -> str:
-        """The words in reading order. Signs that are often misread are mended."""
-        said = " ".join(word.text for word in _in_order(self.words, self.is_right_to_left))
-        for misread, meant in _MISREAD:
-            said = misread.sub(meant, said)
-        return said
+        """The words in reading order, with common OCR punctuation errors corrected."""
+        text = " ".join(word.text for word in _reading_order(self.words, self.is_right_to_left))
+        for pattern, replacement in _OCR_CORRECTIONS:
+            text = pattern.sub(replacement, text)
+        return text
 
 
 @dataclass(frozen=True, slots=True)
 class Parts:
-    """Which lines are what, by their numbers."""
+    """The indexes of the lines that make up each field of an ad."""
 
     address: int
     headline: Sequence[int]
@@ -83,18 +89,19 @@ class Parts:
 
 
 def parts_of(lines: Sequence[Line]) -> Parts | None:
-    """Return the parts of an ad without looking at its words; None if they are not there.
+    """Assign lines to fields without using their text; None if the layout is not an ad's.
 
-    The headline is the first blue text, with the address above and the description below it.
+    The headline is the first blue text, with the display URL above and the description below it.
     """
-    runs = [list(run) for _, run in groupby(range(len(lines)), lambda n: lines[n].is_blue)]
-    if runs and lines[0].is_blue:
-        runs = runs[1:]  # a logo
-    if len(runs) <= 1 or runs[1][0] > MAX_ABOVE_HEADLINE:
+    # Group consecutive lines by colour: header, headline (blue), description, sitelinks (blue), ...
+    blocks = [list(block) for _, block in groupby(range(len(lines)), lambda n: lines[n].is_blue)]
+    if blocks and lines[0].is_blue:
+        blocks = blocks[1:]  # a logo
+    if len(blocks) <= 1 or blocks[1][0] > MAX_ABOVE_HEADLINE:
         return None
-    above, headline, grey, *_ = *runs, []
-    links = [number for run in runs[3::2] for number in run]
-    return Parts(above[-1], headline, _description(lines, grey, lines[above[-1]]), links)
+    above, headline, grey, *_ = *blocks, []
+    links = [index for block in blocks[3::2] for index in block]
+    return Parts(above[-1], headline, _description_indexes(lines, grey, lines[above[-1]]), links)
 
 
 def fields_of(lines: Sequence[Line]) -> Words | None:
@@ -103,19 +110,19 @@ def fields_of(lines: Sequence[Line]) -> Words | None:
     if parts is None or (address := address_in(lines[parts.address])) is None:
         return None
     return Words(
-        headline=_joined([lines[number] for number in parts.headline]),
-        description=_joined([lines[number] for number in parts.description]) or None,
+        headline=_join_lines([lines[index] for index in parts.headline]),
+        description=_join_lines([lines[index] for index in parts.description]) or None,
         display_url=address.text,
-        business=_business(lines[parts.address - 1], address) if parts.address else None,
-        sitelinks=tuple(link for number in parts.sitelinks for link in _links(lines[number])),
+        business=_business_name(lines[parts.address - 1], address) if parts.address else None,
+        sitelinks=tuple(link for index in parts.sitelinks for link in _sitelinks(lines[index])),
     )
 
 
 def address_in(line: Line) -> Word | None:
-    """Return the address that a line consists of, apart from a logo that was read as letters."""
+    """Return the URL that makes up most of a line, if any. The remainder may be a misread logo."""
     longest = max(line.words, key=lambda word: len(word.text), default=None)
     is_alone = longest and 2 * len(longest.text) > sum(len(word.text) for word in line.words)
-    return longest if longest and is_alone and _ADDRESS.fullmatch(longest.text) else None
+    return longest if longest and is_alone and _URL_PATTERN.fullmatch(longest.text) else None
 
 
 def is_right_to_left(text: str) -> bool:
@@ -123,76 +130,95 @@ def is_right_to_left(text: str) -> bool:
     return any(bidirectional(letter) in {"R", "AL"} for letter in text)
 
 
-def _description(lines: Sequence[Line], grey: Sequence[int], address: Line) -> Sequence[int]:
-    """Leave out a place above it, which is paler, and a rating or promotion, which is set apart."""
-    numbers = list(takewhile(lambda number: not lines[number].has_stars, grey))
-    if len(numbers) > 1 and _is_place(lines[numbers[0]], lines[numbers[1]], address):
-        numbers = numbers[1:]
-    height = max((lines[number].bottom - lines[number].top for number in numbers), default=0)
-    for count, (above, below) in enumerate(pairwise(lines[number] for number in numbers), 1):
-        if below.shade < above.shade - _SHADE or below.top - above.top > _PITCH * height:
-            return numbers[:count]
-    return numbers
+def _description_indexes(
+    lines: Sequence[Line], grey: Sequence[int], address: Line
+) -> Sequence[int]:
+    """Select the grey lines that form the description.
+
+    Skip a location above it, which is paler, and a rating or promotion below, which is set apart.
+    """
+    indexes = list(takewhile(lambda index: not lines[index].has_stars, grey))
+    if len(indexes) > 1 and _is_location(lines[indexes[0]], lines[indexes[1]], address):
+        indexes = indexes[1:]
+    height = max((lines[index].bottom - lines[index].top for index in indexes), default=0)
+    for count, (above, below) in enumerate(pairwise(lines[index] for index in indexes), 1):
+        if (
+            below.shade < above.shade - _SHADE_TOLERANCE
+            or below.top - above.top > _MAX_PITCH * height
+        ):
+            return indexes[:count]
+    return indexes
 
 
-def _is_place(first: Line, second: Line, address: Line) -> bool:
-    """Tell a place from a description before a black title: that has the ink of the address."""
-    is_paler = first.shade > second.shade + _SHADE
+def _is_location(first: Line, second: Line, address: Line) -> bool:
+    """Return whether `first` is a pale location line above the description.
+
+    A description above a black title is paler than its next line too, but has the URL's shade.
+    """
+    is_paler = first.shade > second.shade + _SHADE_TOLERANCE
     return is_paler and first.shade - address.shade > address.shade - second.shade
 
 
-def _business(line: Line, address: Word) -> str | None:
-    """Return the words that begin where the address does. Logos and labels begin before it."""
+def _business_name(line: Line, address: Word) -> str | None:
+    """Return the words from the URL's margin onwards. Logos and labels begin before it."""
     words = [
         word
         for word in line.words
         if (
-            word.right <= address.right + _INDENT
+            word.right <= address.right + _MARGIN_TOLERANCE
             if line.is_right_to_left
-            else word.left >= address.left - _INDENT
+            else word.left >= address.left - _MARGIN_TOLERANCE
         )
     ]
     return Line(words, line.is_blue, is_right_to_left=line.is_right_to_left).text or None
 
 
-def _joined(lines: Sequence[Line]) -> str:
-    return _NO_SPACE.sub("", "\n".join(line.text for line in lines)).replace("\n", " ")
+def _join_lines(lines: Sequence[Line]) -> str:
+    return _MID_WORD_BREAK_PATTERN.sub("", "\n".join(line.text for line in lines)).replace(
+        "\n", " "
+    )
 
 
-def _in_order(words: Sequence[Word], is_reversed: bool) -> list[Word]:  # noqa: FBT001
-    """Return words in reading order: a run against the direction of the line keeps its own."""
+def _reading_order(words: Sequence[Word], is_reversed: bool) -> list[Word]:  # noqa: FBT001
+    """Return words in reading order, also with mixed directions, such as English within Arabic.
+
+    Numbers and symbols belong to an embedded phrase only if they are between its words.
+    """
     words = words[::-1] if is_reversed else words
     ordered: list[Word] = []
-    run: list[Word] = []
-    signs: list[Word] = []
+    embedded: list[Word] = []
+    neutral: list[Word] = []
     for word in words:
         if not any(map(str.isalpha, word.text)):
-            (signs if run else ordered).append(word)
+            (neutral if embedded else ordered).append(word)
         elif is_right_to_left(word.text) != is_reversed:
-            run, signs = [word, *signs[::-1], *run], []
+            embedded, neutral = [word, *neutral[::-1], *embedded], []
         else:
-            ordered, run, signs = [*ordered, *run, *signs, word], [], []
-    return [*ordered, *run, *signs]
+            ordered, embedded, neutral = [*ordered, *embedded, *neutral, word], [], []
+    return [*ordered, *embedded, *neutral]
 
 
-def _links(line: Line) -> Iterator[str]:
-    """Return the sitelinks of a line. Dots can stick to words, and an arrow be read as a letter."""
+def _sitelinks(line: Line) -> Iterator[str]:
+    """Split a line into sitelinks, also at bullets. Drop single characters: misread arrows."""
     parts = [
-        Line(part, line.is_blue, is_right_to_left=line.is_right_to_left) for part in _parts(line)
+        Line(part, line.is_blue, is_right_to_left=line.is_right_to_left)
+        for part in _word_groups(line)
     ]
     for part in parts[::-1] if line.is_right_to_left else parts:
-        yield from (link.strip() for link in _DOTS.split(part.text) if len(link.strip()) > 1)
+        yield from (
+            link.strip() for link in _BULLET_PATTERN.split(part.text) if len(link.strip()) > 1
+        )
 
 
-def _parts(line: Line) -> Iterator[list[Word]]:
-    """Return the words of a line, grouped by the gaps and signs between them."""
-    part: list[Word] = []
+def _word_groups(line: Line) -> Iterator[list[Word]]:
+    """Split a line's words into groups at wide gaps and at standalone symbols."""
+    group: list[Word] = []
     for word in line.words:
-        is_sign = not _SAID.search(word.text)
-        if part and (is_sign or word.left - part[-1].right > _GAP):
-            yield part
-            part = []
-        if not is_sign:
-            part.append(word)
-    if part:
-        yield part
+        is_symbol = not _WORD_CHARACTER_PATTERN.search(word.text)
+        if group and (is_symbol or word.left - group[-1].right > _SITELINK_GAP):
+            yield group
+            group = []
+        if not is_symbol:
+            group.append(word)
+    if group:
+        yield group

@@ -1,7 +1,9 @@
-"""The line of domains whose previews wait, the most urgent first.
+"""The preview queue: domains whose ad previews are waiting to be downloaded, most urgent first.
 
-Only a few of them have a job at a time. So the order holds across domains, and reading never takes
-more than a few threads. `ppcfetch.catalogue.backlog` shows the line to people.
+The queue is the table `preview_backlog`. A domain gets a background job only when one of a few
+slots (`lanes`) is free, so priorities apply across domains and downloads use only a few threads.
+`request` fills the queue and creates the jobs, `previews` runs them, and
+`ppcfetch.catalogue.backlog` shows the queue to users.
 """
 
 from collections.abc import Sequence
@@ -16,65 +18,67 @@ from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.queue.job import Job
 
 LANES = 2
-"""Domains that are read unasked at the same time, over one egress."""
+"""How many domains are downloaded concurrently in the background, per route to the archive."""
 JOBS_A_LANE = 3
-"""Resting ones included: in an outage each job rests, and the whole line would become jobs."""
+"""The job limit per slot. It counts postponed jobs, or an outage would give every domain one."""
 
-_ACTIVE = "kind = 'previews' AND state IN ('queued', 'running') AND kind <> 'walk'"
-_WAITS = f"""
+_ACTIVE_JOB_SQL = "kind = 'previews' AND state IN ('queued', 'running') AND kind <> 'walk'"
+_WAITING_SQL = f"""
 due_at <= statement_timestamp()
-AND NOT EXISTS (SELECT FROM jobs WHERE {_ACTIVE} AND subject = preview_backlog.domain)
+AND NOT EXISTS (SELECT FROM jobs WHERE {_ACTIVE_JOB_SQL} AND subject = preview_backlog.domain)
 """
 
-_JOIN = text("""
+_ENQUEUE_DOMAIN = text("""
 INSERT INTO preview_backlog (domain, ads, pictures, scripts, priority, due_at)
 VALUES (:domain, :ads, :pictures, :scripts, :priority, coalesce(:due_at, clock_timestamp()))
 ON CONFLICT (domain) DO UPDATE SET ads = excluded.ads, pictures = excluded.pictures,
     scripts = excluded.scripts, priority = excluded.priority, due_at = excluded.due_at
 """)
 
-_LEAVE = text("DELETE FROM preview_backlog WHERE domain = :domain")
+_DEQUEUE_DOMAIN = text("DELETE FROM preview_backlog WHERE domain = :domain")
 
-_COUNT = text("""
+_UPDATE_COUNTS = text("""
 UPDATE preview_backlog SET ads = :ads, pictures = :pictures, scripts = :scripts,
     priority = :priority
 WHERE domain = :domain
 """)
 
-# A job that rests leaves its lane. The end of a job puts its domain back in line; if the job dies
-# or is cancelled instead, the domain waits for some hours.
-_TAKE = text(f"""
+# Returns one waiting domain per free slot; a postponed job occupies no slot. A job requeues its
+# domain when it ends. If the job dies or is cancelled instead, the domain is due again in six
+# hours.
+_TAKE_NEXT_DOMAINS = text(f"""
 UPDATE preview_backlog SET due_at = clock_timestamp() + interval '6 hours'
 WHERE domain = ANY(ARRAY(
-    SELECT domain FROM preview_backlog WHERE {_WAITS}
+    SELECT domain FROM preview_backlog WHERE {_WAITING_SQL}
     ORDER BY priority, due_at
     LIMIT greatest(0, (
         SELECT least(
             :lanes - count(*) FILTER (WHERE due_at <= statement_timestamp()),
             :lanes * {JOBS_A_LANE} - count(*)
         )
-        FROM jobs WHERE {_ACTIVE} AND pool = 'bulk'
+        FROM jobs WHERE {_ACTIVE_JOB_SQL} AND pool = 'bulk'
     ))
     FOR UPDATE SKIP LOCKED
 ))
 RETURNING domain
 """)  # noqa: S608 -- our own names
 
-_RIVALS = text(f"""
+# Returns one row with the fields of `Rivals`.
+_SELECT_COMPETING_WORK = text(f"""
 SELECT
     least(
-        (SELECT priority FROM preview_backlog WHERE {_WAITS} ORDER BY priority LIMIT 1),
+        (SELECT priority FROM preview_backlog WHERE {_WAITING_SQL} ORDER BY priority LIMIT 1),
         (
             SELECT min(priority) FROM jobs JOIN preview_backlog line ON line.domain = jobs.subject
-            WHERE {_ACTIVE} AND pool = 'bulk' AND state = 'queued'
+            WHERE {_ACTIVE_JOB_SQL} AND pool = 'bulk' AND state = 'queued'
                 AND jobs.due_at <= statement_timestamp()
         )
     ) AS priority,
     (SELECT count(*) FROM ad_content WHERE domain = :domain AND asked_at IS NOT NULL) AS opened,
-    (SELECT count(*) FROM jobs WHERE {_ACTIVE} AND pool = :pool) AS jobs,
+    (SELECT count(*) FROM jobs WHERE {_ACTIVE_JOB_SQL} AND pool = :pool) AS jobs,
     (
         SELECT count(*) FROM jobs
-        WHERE {_ACTIVE} AND pool = :pool AND state = 'running' AND id < :job
+        WHERE {_ACTIVE_JOB_SQL} AND pool = :pool AND state = 'running' AND id < :job
     ) AS older,
     EXISTS (
         SELECT FROM jobs
@@ -86,53 +90,55 @@ SELECT
 
 @dataclass(frozen=True, slots=True)
 class Rivals:
-    """What else wants the rate or the thread of a job that reads previews."""
+    """Other work that competes with a preview job for the rate limit or for its thread."""
 
     priority: int | None
-    """That of the first domain that waits for a lane or a thread."""
+    """The most urgent priority of any domain waiting for a slot or thread; None if none waits."""
     opened: int
-    """Unread ads of the job's own domain that people have opened."""
+    """The number of unread ads in the job's own domain that users have opened."""
     jobs: int
-    """Active jobs of its kind and pool, itself included."""
+    """The number of queued or running preview jobs in the job's pool, including this job."""
     older: int
-    """Those of them that are running and were queued before it."""
+    """How many of those jobs are running and were queued before this job."""
     look_up_waits: bool
-    """Whether a look-up, or a search whose permit is free, waits for a thread of its pool."""
+    """Whether a non-preview job needs a thread: an interactive one, or one ready to search."""
 
 
 def join_line(connection: Connection, domain: str, plan: Plan) -> None:
-    """Put a domain last among those of its priority, or take it out if nothing is left."""
+    """Queue a domain last within its priority, or remove it if no previews are pending."""
     if not plan.due and plan.retry_at is None:
-        connection.execute(_LEAVE, {"domain": domain})
+        connection.execute(_DEQUEUE_DOMAIN, {"domain": domain})
         return
     due_at = None if plan.due else plan.retry_at
-    connection.execute(_JOIN, {**_counts(domain, plan.due), "due_at": due_at})
+    connection.execute(_ENQUEUE_DOMAIN, {**_backlog_columns(domain, plan.due), "due_at": due_at})
 
 
 def note_left(connection: Connection, domain: str, due: Sequence[DueAd]) -> None:
-    """Store how much is left of a domain that is being read."""
-    connection.execute(_COUNT, _counts(domain, due))
+    """Update a queued domain's counts and priority from the ads that are still due."""
+    connection.execute(_UPDATE_COUNTS, _backlog_columns(domain, due))
 
 
 def take_next(connection: Connection, lanes: int) -> Sequence[str]:
-    """Return the domains that are to get a job now, one for each free lane.
+    """Return the domains that should get a job now, one for each free slot.
 
-    None does during a block or without budget: each job would rest and free its lane for the next,
-    until the whole line had turned into resting jobs, which wake in no order.
+    Return nothing while the archive blocks us or the request budget is used up. Each job would be
+    postponed and free its slot for the next, until the whole queue had become postponed jobs, which
+    resume in no particular order.
     """
     if read_pace(connection, Lane.PICTURES).continues_at:
         return []
-    return connection.scalars(_TAKE, {"lanes": lanes}).all()
+    return connection.scalars(_TAKE_NEXT_DOMAINS, {"lanes": lanes}).all()
 
 
 def rivals_of(database: Engine, job: Job) -> Rivals:
-    """Return what a job may have to give way to."""
-    values = {"domain": job.task["domain"], "job": job.id, "pool": job.pool}
+    """Return the other work that a preview job may have to yield to."""
+    parameters = {"domain": job.task["domain"], "job": job.id, "pool": job.pool}
     with translated(), database.connect() as connection:
-        return Rivals(*connection.execute(_RIVALS, values).one())
+        return Rivals(*connection.execute(_SELECT_COMPETING_WORK, parameters).one())
 
 
-def _counts(domain: str, due: Sequence[DueAd]) -> dict[str, object]:
+def _backlog_columns(domain: str, due: Sequence[DueAd]) -> dict[str, object]:
+    # Ads that share a preview need only one download.
     kinds = list({ad.address: ad.preview.kind for ad in due}.values())
     return {
         "domain": domain,

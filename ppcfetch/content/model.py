@@ -10,6 +10,7 @@ from pathlib import Path
 TESSERACT = "Tesseract"
 RAPID = "RapidOCR"
 MODEL = "Latin"
+"""Tesseract's default model."""
 FOLDER = Path("/usr/share/tesseract-ocr/5/tessdata")
 """Where Debian puts Tesseract's models."""
 ADDED = Path(sys.prefix, "ocr")
@@ -28,7 +29,7 @@ WRITING_SYSTEMS = {
     "Japanese": (RAPID, "Tesseract Japanese"),
     "Chinese": (RAPID, "Tesseract HanS", "Tesseract HanT"),
 }
-"""The models that read each, in the order in which they are tried."""
+"""The models for each writing system, in the order in which they are tried."""
 PACKAGES = {
     f"{TESSERACT} {name}": f"tesseract-ocr-script-{code}"
     for name, code in {
@@ -41,16 +42,18 @@ PACKAGES = {
 
 
 def model_folder() -> Path:
-    """Return where Tesseract's model is looked for; its own variable names another place."""
+    """Return the folder of Tesseract's models, which `TESSDATA_PREFIX` can override."""
     return Path(os.environ.get("TESSDATA_PREFIX") or FOLDER)
 
 
 def installed_models() -> list[str]:
     """Return the names of the models that can be used. RapidOCR has only one."""
     files = {name: model_folder() / f"{name.split()[1]}.traineddata" for name in PACKAGES}
-    found = [name for name, file in files.items() if file.is_file() and find_spec("tesserocr")]
+    tesseract_models = [
+        name for name, file in files.items() if file.is_file() and find_spec("tesserocr")
+    ]
     has_rapid = ADDED.is_dir() or (find_spec("rapidocr") and find_spec("onnxruntime"))
-    return [*found, RAPID] if has_rapid else found
+    return [*tesseract_models, RAPID] if has_rapid else tesseract_models
 
 
 def installed_engines() -> list[str]:
@@ -62,17 +65,19 @@ def installed_engines() -> list[str]:
 def install_command(writing_systems: Iterable[str]) -> str:
     """Return the command that installs Tesseract's models for these writing systems."""
     models = (model for name in writing_systems for model in WRITING_SYSTEMS.get(name, ()))
-    command = " ".join(["apt-get install", *(PACKAGES[one] for one in models if one in PACKAGES)])
+    command = " ".join(
+        ["apt-get install", *(PACKAGES[name] for name in models if name in PACKAGES)]
+    )
     return command if find_spec("tesserocr") else f"pip install '.[read]' && {command}"
 
 
 def has_rapid_wheels() -> bool:
-    """Return whether RapidOCR can be installed here, as the extra `local` says it too."""
+    """Return whether RapidOCR can be installed here. Mirrors the marker of the `local` extra."""
     return sys.version_info < (3, 15) and (sys.platform == "linux" or platform.machine() == "arm64")
 
 
 def missing_part() -> str | None:
-    """Return what is missing to read pictures and how to install it, or None if nothing is."""
+    """Return installation advice if no OCR engine is installed, otherwise None."""
     if installed_engines():
         return None
     if not has_rapid_wheels():

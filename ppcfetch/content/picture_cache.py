@@ -1,4 +1,4 @@
-"""Request each picture once, however many ads and scripts show it."""
+"""A database cache that lets workers download each picture once, however many ads show it."""
 
 import re
 from collections.abc import Callable
@@ -11,15 +11,15 @@ from ppcfetch.archive.content import Picture
 from ppcfetch.content.store import store_pictures
 from ppcfetch.infrastructure.database.engine import translated
 
-_MIRROR = re.compile(r"^https://i[1-9]\.ytimg\.com/")
-"""Scripts name the same poster of a video on several hosts."""
+_YOUTUBE_MIRROR_PATTERN = re.compile(r"^https://i[1-9]\.ytimg\.com/")
+"""Ad previews link to the same video thumbnail on several hosts."""
 
-_FIND = text("""
+_SELECT_PICTURE = text("""
 SELECT body, width, height, hash, look FROM picture_addresses JOIN pictures ON hash = picture
 WHERE address = :address
 """)
 
-_NOTE = text("""
+_INSERT_PICTURE_URL = text("""
 INSERT INTO picture_addresses (address, picture, look)
 SELECT :address, hash, :look FROM pictures WHERE hash = :hash FOR KEY SHARE
 ON CONFLICT (address) DO NOTHING
@@ -35,16 +35,16 @@ class PictureCache:
 
     def get(self, url: str, fetch: Callable[[], Picture]) -> Picture:
         """Return the stored picture, or fetch and store it. Raises: DatabaseUnavailable."""
-        url = _MIRROR.sub("https://i.ytimg.com/", url)
-        address = sha256(url.encode(errors="replace")).digest()
-        with self._locks[address[0]]:
+        url = _YOUTUBE_MIRROR_PATTERN.sub("https://i.ytimg.com/", url)
+        url_hash = sha256(url.encode(errors="replace")).digest()
+        with self._locks[url_hash[0]]:
             with translated(), self._database.connect() as connection:
-                row = connection.execute(_FIND, {"address": address}).one_or_none()
+                row = connection.execute(_SELECT_PICTURE, {"address": url_hash}).one_or_none()
             if row is not None:
                 return Picture(*row)
             picture = fetch()
             with translated(), self._database.begin() as connection:
                 store_pictures(connection, [picture])
-                values = {"address": address, "hash": picture.hash, "look": picture.look}
-                connection.execute(_NOTE, values)
+                values = {"address": url_hash, "hash": picture.hash, "look": picture.look}
+                connection.execute(_INSERT_PICTURE_URL, values)
             return picture

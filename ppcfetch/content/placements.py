@@ -1,4 +1,7 @@
-"""Which countries and platforms of a domain's ads are still to be looked up, at what cost."""
+"""Decide which placements still need searching for a domain's ads, and how many pages it takes.
+
+A placement is a country or platform, such as `DE` or `youtube`. `countries` runs the searches.
+"""
 
 from collections.abc import Sequence
 
@@ -16,9 +19,10 @@ from ppcfetch.content.window import CURRENT, NEWEST, window_of
 PAGE = 100
 """Ads on a full page of the archive."""
 MOST_ADS = 2_000
-"""That a person can have looked up in one domain."""
+"""The maximum number of a domain's ads whose placements a user can request."""
 
-_STATES = """
+# One row per distinct state of the ads in `{}`; `known` lists placements with a definite result.
+_PLACEMENT_STATES_SQL = """
 SELECT DISTINCT countries IS NOT NULL AS has_countries,
     countries || platforms || CASE WHEN NOT :again THEN looked_up ELSE ARRAY(
         SELECT key FROM jsonb_each_text(looked_up_at)
@@ -27,12 +31,12 @@ SELECT DISTINCT countries IS NOT NULL AS has_countries,
     last_shown < :platforms_begin AS is_too_old
 FROM ({}) newest LEFT JOIN ad_content USING (domain, advertiser_id, creative_id)
 """
-_OF_ACTIVE = text(_STATES.format(CURRENT))
-_OF_NEWEST = text(_STATES.format(NEWEST))
+_SELECT_ACTIVE = text(_PLACEMENT_STATES_SQL.format(CURRENT))
+_SELECT_NEWEST = text(_PLACEMENT_STATES_SQL.format(NEWEST))
 
 
 def most_pages(ads: int) -> int:
-    """Return how many pages are read at most to look up this many ads in one placement."""
+    """Return the page limit for finding this many ads in one placement."""
     return ads // PAGE + 2  # one more, for ads that were shown again since they were stored
 
 
@@ -45,14 +49,14 @@ def unknown_placements(
     only_active: bool = False,
     again: bool = False,
 ) -> Sequence[str]:
-    """Return the placements in which a search would tell something new about an ad of the window.
+    """Return the placements that lack a result for any of the domain's newest `window` ads.
 
-    Without `placements`, that is `ALL_COUNTRIES` if an ad was never looked up in any.
-    With `again`, a "no" counts as known only while it is fresh.
+    If `placements` is empty, return `[ALL_COUNTRIES]` if any ad has no country results at all. With
+    `again`, a result of "not shown there" expires after `ASK_AGAIN_AFTER`.
     """
-    values = {**window_of(domain, window), "platforms_begin": PLATFORMS_BEGIN}
-    values |= {"again": again, "fresh": ASK_AGAIN_AFTER}
-    states = connection.execute(_OF_ACTIVE if only_active else _OF_NEWEST, values).all()
+    parameters = {**window_of(domain, window), "platforms_begin": PLATFORMS_BEGIN}
+    parameters |= {"again": again, "fresh": ASK_AGAIN_AFTER}
+    states = connection.execute(_SELECT_ACTIVE if only_active else _SELECT_NEWEST, parameters).all()
     if not placements:
         return [] if all(state.has_countries for state in states) else [ALL_COUNTRIES]
     return [

@@ -1,4 +1,10 @@
-"""Read the previews of a domain's ads, the most urgent first, at a pace of their own."""
+"""The worker job that downloads the previews of a domain's ads, most urgent first.
+
+A preview is the script or picture with an ad's text and appearance. Previews have their own rate
+limits, separate from searches of the ad archive. A job saves its results in small batches, and ends
+early when other work is more urgent. It runs in the interactive pool if a user has opened the ads
+on the site, and otherwise in the bulk pool.
+"""
 
 from collections import defaultdict, deque
 from collections.abc import Iterator, Mapping, Sequence
@@ -38,50 +44,52 @@ from ppcfetch.queue.worker_ports import Run
 from ppcfetch.words import _
 
 STEP = 8
-"""How many previews are stored at once: a killed worker repeats no more than these."""
+"""How many previews are saved per batch, which bounds the work repeated after a crash."""
 LONGEST_REST = timedelta(hours=1)
 TURN = 200
-"""After this many ads, a domain gives way to others of the same priority."""
+"""After this many ads, a domain yields to other domains of the same priority."""
 INTERACTIVE_SECONDS = 10.0
-"""Then a job for opened ads is followed by another, before its budget would move it to bulk."""
+"""An interactive job hands over to a new job after this long, to avoid being moved to bulk."""
 STEP_SECONDS = 2.0
-"""How long what was read may wait for its step to be full."""
+"""How long results may stay unsaved while waiting for a full batch."""
 NAP_SECONDS = 0.5
 
 
 @dataclass(frozen=True, slots=True)
 class PreviewAccess:
-    """What reading previews needs."""
+    """The services and limits that a preview job uses."""
 
     previews: Previews
     rate_limiters: Mapping[PreviewKind, RateLimiter]
-    """Pictures and scripts are on different hosts."""
+    """One limiter per kind, because pictures and scripts are on different hosts."""
     pause: timedelta
-    """How long it takes until the rate limiters allow a whole step again."""
+    """How long the rate limiters take to allow another full batch."""
     database: Engine
     clock: Clock = field(default_factory=SystemClock)
     patience: timedelta = timedelta(0)
-    """The longest wait for a rate limiter; beyond it the job rests."""
+    """The longest wait for a rate limiter before the job is postponed instead."""
     lanes: int = LANES
+    """How many bulk preview jobs may run concurrently."""
 
 
 def read_previews(run: Run, *, access: PreviewAccess, steps: Steps, window: int) -> Iterator[None]:
-    """Read a domain's previews step by step, until none is left or other work is more urgent.
+    """Download a domain's previews until none is left or other work is more urgent.
 
-    If the rate limiters allow nothing for long, the job rests, so that it occupies no thread.
+    `window` limits the ads that are read automatically. A long wait for the rate limit postpones
+    the job, so that it occupies no thread.
     Raises: LeaseLost, NotYet.
     """
     with translated(), access.database.connect() as connection:
         due = due_ads(connection, run.lease.job.task["domain"], window)
     if due:
-        yield from _Turn(run, due, access, steps, window=window).read()
+        yield from _PreviewRun(run, due, access, steps, window=window).read()
     finish = partial(pass_on, job=run.lease.job, window=window, lanes=access.lanes)
     steps.save(run, run.lease.job.checkpoint, write=finish, ended=True)
 
 
 def read_preview(ad: DueAd, pool: Pool, *, access: PreviewAccess) -> Reading | timedelta:
-    """Return what an ad says and looks like, or how long to wait. No failure is raised."""
-    if reading := _without_request(ad, access.database):
+    """Return the result of one download, even a failed one, or the wait for the rate limit."""
+    if reading := _read_without_request(ad, access.database):
         return reading
     rate_limiter = access.rate_limiters[ad.preview.kind]
     permit = rate_limiter.acquire(pool)
@@ -90,13 +98,13 @@ def read_preview(ad: DueAd, pool: Pool, *, access: PreviewAccess) -> Reading | t
     try:
         content = access.previews.read(ad.preview, via=permit.egress)
     except DatabaseUnavailable:
-        raise  # of the picture cache: no fault of the preview
+        raise  # raised by the picture cache, so not the preview's fault
     except Retryable as failure:
         is_forbidden = isinstance(failure, PreviewForbidden)
-        # The same 403 again proves no block. If there is one, the next preview meets it.
-        is_known = is_forbidden and ad.was_forbidden
-        # If the egress rests from now on, the next ad learns it.
-        rate_limiter.failed(permit, ArchiveUnavailable(str(failure)) if is_known else failure)
+        # A repeated 403 for one ad does not prove that we are blocked; the next preview would.
+        is_repeat = is_forbidden and ad.was_forbidden
+        # If this starts a cooldown, the next ad's `acquire` returns the wait.
+        rate_limiter.failed(permit, ArchiveUnavailable(str(failure)) if is_repeat else failure)
         return Reading(ad, ContentState.FAILED, problem=FORBIDDEN if is_forbidden else UNANSWERED)
     except PreviewGone as gone:
         reading = Reading(ad, ContentState.GONE, problem=str(gone))
@@ -112,144 +120,154 @@ def read_preview(ad: DueAd, pool: Pool, *, access: PreviewAccess) -> Reading | t
     return reading
 
 
-def _without_request(ad: DueAd, database: Engine) -> Reading | None:
+def _read_without_request(ad: DueAd, database: Engine) -> Reading | None:
     if ad.preview.kind is PreviewKind.NONE:
         return Reading(ad, ContentState.NONE, AdContent())
     if is_broken_address(ad.preview.url):
         return Reading(ad, ContentState.FAILED, problem=BROKEN)
-    known = _known(ad, database)
-    return Reading(ad, ContentState.READ, known) if known else None
+    content = _cached_content(ad, database)
+    return Reading(ad, ContentState.READ, content) if content else None
 
 
-def _known(ad: DueAd, database: Engine) -> AdContent | None:
-    """Return what a preview shows, if that needs no request."""
+def _cached_content(ad: DueAd, database: Engine) -> AdContent | None:
+    """Return a preview's content if it is in the URL or already stored, otherwise None."""
     if ad.address is None:
         return None
-    if said := _in_overlay(ad):
-        return said
+    if content := _content_in_url(ad):
+        return content
     with translated(), database.connect() as connection:
-        if ad.preview.kind is not PreviewKind.IMAGE and (said := script_at(connection, ad.address)):
-            return said
+        if ad.preview.kind is not PreviewKind.IMAGE and (
+            content := script_at(connection, ad.address)
+        ):
+            return content
         picture = picture_at(connection, ad.address)
     return AdContent(picture=picture) if picture else None
 
 
-def _in_overlay(ad: DueAd) -> AdContent | None:
-    """Return the words of a text ad that stand in the URL of its script."""
-    found = read_overlay(ad.preview.url or "") if ad.format is AdFormat.TEXT else None
-    return AdContent(found.words) if found and found.words and found.words.headline else None
+def _content_in_url(ad: DueAd) -> AdContent | None:
+    """Return a text ad's words if they are encoded in the URL of its preview script."""
+    overlay = read_overlay(ad.preview.url or "") if ad.format is AdFormat.TEXT else None
+    return (
+        AdContent(overlay.words) if overlay and overlay.words and overlay.words.headline else None
+    )
 
 
-class _Turn:
-    """One run of a job. Each host has a queue, so that neither waits for the other's rate."""
+class _PreviewRun:
+    """One run of a preview job.
+
+    Each kind of preview has its own queue, so that one host's rate limit does not delay the other
+    host. A queue entry is a list of ads that share one preview.
+    """
 
     def __init__(
         self, run: Run, due: Sequence[DueAd], access: PreviewAccess, steps: Steps, *, window: int
     ) -> None:
-        self._run, self._access, self._steps, self._window = run, access, steps, window
+        self._run, self._access, self._steps, self._preview_limit = run, access, steps, window
         self._job = run.lease.job
-        self._claims = Claims(access.database, run.lease)
-        self._has_left_to_others = False
-        sharing = defaultdict(list)
+        self._reservations = Claims(access.database, run.lease)
+        self._skipped_reserved_ads = False
+        ads_by_preview = defaultdict(list)
         for ad in due:
-            sharing[ad.address, _in_overlay(ad)].append(ad)
+            ads_by_preview[ad.address, _content_in_url(ad)].append(ad)
         self._queues: dict[PreviewKind, deque[list[DueAd]]] = defaultdict(deque)
-        for (_address, said), ads in sharing.items():
-            self._queues[PreviewKind.NONE if said else ads[0].preview.kind].append(ads)
-        self._places = {ad: place for place, ad in enumerate(due)}
-        self._first = due[0].priority
-        self._opened = sum(ad.priority is Priority.OPENED for ad in due)
+        for (_address, url_content), ads in ads_by_preview.items():
+            self._queues[PreviewKind.NONE if url_content else ads[0].preview.kind].append(ads)
+        self._rank_by_ad = {ad: rank for rank, ad in enumerate(due)}
+        self._top_priority = due[0].priority
+        self._opened_count = sum(ad.priority is Priority.OPENED for ad in due)
         self._unsaved: list[Reading] = []
-        self._saved = 0
-        self._free_at: dict[PreviewKind, float] = {}
-        self._began = self._saved_at = access.clock.monotonic()
-        self._rivals = rivals_of(access.database, self._job)
+        self._saved_count = 0
+        self._ready_at: dict[PreviewKind, float] = {}
+        self._started_at = self._saved_at = access.clock.monotonic()
+        self._competing = rivals_of(access.database, self._job)
 
     def read(self) -> Iterator[None]:
-        """Read and store until the turn is over. Raises: LeaseLost, NotYet."""
+        """Download and save until done or other work must go first. Raises: LeaseLost, NotYet."""
         while kinds := self._next_kinds():
             self._run.check()
-            wait = self._read_one(kinds)
+            wait = self._read_next(kinds)
             if wait is None and len(self._unsaved) < STEP:
                 continue
             if wait is None:
                 yield from self._save()
             else:
                 yield from self._wait(wait)
-            self._rivals = rivals_of(self._access.database, self._job)
-            if self._is_over():
+            self._competing = rivals_of(self._access.database, self._job)
+            if self._should_stop():
                 break
         yield from self._save()
-        if self._has_left_to_others and not self._saved:
-            # Another job for this domain would find the same until they are stored.
+        if self._skipped_reserved_ads and not self._saved_count:
+            # Postpone: a follow-up job would find the same ads still reserved.
             pause = timedelta(seconds=STEP_SECONDS)
             raise NotYet("another job is reading the same previews", retry_after=pause)
 
     def _next_kinds(self) -> Sequence[PreviewKind]:
-        """Return the queues whose first ad has its turn, the most urgent first."""
-        last = self._last_priority()
-        places = {
-            kind: self._places[queue[0][0]]
+        """Return the preview kinds whose next ad is urgent enough, most urgent first."""
+        cutoff = self._priority_cutoff()
+        rank_by_kind = {
+            kind: self._rank_by_ad[queue[0][0]]
             for kind, queue in self._queues.items()
-            if queue and queue[0][0].priority <= last
+            if queue and queue[0][0].priority <= cutoff
         }
-        return sorted(places, key=places.__getitem__)
+        return sorted(rank_by_kind, key=rank_by_kind.__getitem__)
 
-    def _last_priority(self) -> int:
-        """Return up to which priority ads are read before another domain has its turn."""
-        waiting = self._rivals.priority
+    def _priority_cutoff(self) -> int:
+        """Return the least urgent (highest) priority to read before yielding to other domains."""
+        waiting = self._competing.priority
         if self._job.pool is Pool.INTERACTIVE:
-            last = int(Priority.FIRST_SCREEN)
+            cutoff = int(Priority.FIRST_SCREEN)
         elif waiting is None:
-            last = Priority.ACTIVE
+            cutoff = Priority.ACTIVE
         else:
-            last = waiting if self._saved < TURN else waiting - 1
-        return last if self._saved else max(last, self._first)
+            cutoff = waiting if self._saved_count < TURN else waiting - 1
+        # Every run must make progress, even if its first ad is beyond the cutoff.
+        return cutoff if self._saved_count else max(cutoff, self._top_priority)
 
-    def _is_over(self) -> bool:
-        if self._rivals.opened > self._opened:
+    def _should_stop(self) -> bool:
+        if self._competing.opened > self._opened_count:
             return True  # the next job begins with the ads that were opened meanwhile
-        is_late = self._saved_at - self._began > INTERACTIVE_SECONDS
-        return self._rivals.look_up_waits or (self._job.pool is Pool.INTERACTIVE and is_late)
+        is_late = self._saved_at - self._started_at > INTERACTIVE_SECONDS
+        return self._competing.look_up_waits or (self._job.pool is Pool.INTERACTIVE and is_late)
 
-    def _read_one(self, kinds: Sequence[PreviewKind]) -> timedelta | None:
-        """Read the first preview that may be requested, or return how long to wait for one."""
+    def _read_next(self, kinds: Sequence[PreviewKind]) -> timedelta | None:
+        """Read one preview and return None, or return the wait if all kinds are rate limited."""
         now = self._access.clock.monotonic()
         for kind in kinds:
-            if self._free_at.get(kind, now) > now:
+            if self._ready_at.get(kind, now) > now:
                 continue
             wait = self._read_first(self._queues[kind])
             if wait is None:
                 return None
-            self._free_at[kind] = now + wait.total_seconds()
-        return timedelta(seconds=max(min(self._free_at[kind] for kind in kinds) - now, 0.001))
+            self._ready_at[kind] = now + wait.total_seconds()
+        return timedelta(seconds=max(min(self._ready_at[kind] for kind in kinds) - now, 0.001))
 
     def _read_first(self, queue: deque[list[DueAd]]) -> timedelta | None:
         """Read the first preview of a queue unless another job does, or return how long to wait."""
-        ads = self._claims.take(queue[0])
+        ads = self._reservations.take(queue[0])
         if ads is None:
-            self._has_left_to_others = True
+            self._skipped_reserved_ads = True
         elif ads:
             reading = read_preview(ads[0], self._job.pool, access=self._access)
             if not isinstance(reading, Reading):
-                self._claims.give_back(ads)
+                self._reservations.give_back(ads)
                 return reading
             self._unsaved += [replace(reading, ad=ad) for ad in ads]
-        passed = [ad for ad in queue.popleft() if ads is not None and ad not in ads]
-        self._opened -= sum(ad.priority is Priority.OPENED for ad in passed)
+        already_read = [ad for ad in queue.popleft() if ads is not None and ad not in ads]
+        self._opened_count -= sum(ad.priority is Priority.OPENED for ad in already_read)
         return None
 
     def _wait(self, wait: timedelta) -> Iterator[None]:
+        """Sleep briefly, or raise NotYet if the wait is too long or too many jobs are running."""
         access = self._access
         if access.clock.monotonic() - self._saved_at + wait.total_seconds() > STEP_SECONDS:
             yield from self._save()
         waited = timedelta(seconds=access.clock.monotonic() - self._saved_at)
-        has_lane = self._job.pool is Pool.INTERACTIVE or self._rivals.older < access.lanes
-        if waited + wait > access.patience or not has_lane:
+        has_slot = self._job.pool is Pool.INTERACTIVE or self._competing.older < access.lanes
+        if waited + wait > access.patience or not has_slot:
             yield from self._save()
-            # Jobs that share the rate should not all look for a free request at once.
-            rest = min(max(wait, access.pause * self._rivals.jobs), LONGEST_REST)
-            raise NotYet("previews wait for the rate limit", retry_after=rest)
+            # Wait longer the more jobs share the rate limit, so they do not all retry together.
+            delay = min(max(wait, access.pause * self._competing.jobs), LONGEST_REST)
+            raise NotYet("previews wait for the rate limit", retry_after=delay)
         access.clock.sleep(min(wait.total_seconds(), NAP_SECONDS))
         yield
 
@@ -258,15 +276,15 @@ class _Turn:
             return
         count = self._run.lease.job.checkpoint.get("previews", 0) + len(self._unsaved)
         self._steps.save(self._run, {"previews": count}, write=self._write)
-        self._claims.recount_others(self._window)
-        self._saved += len(self._unsaved)
-        self._opened -= sum(one.ad.priority is Priority.OPENED for one in self._unsaved)
+        self._reservations.recount_others(self._preview_limit)
+        self._saved_count += len(self._unsaved)
+        self._opened_count -= sum(result.ad.priority is Priority.OPENED for result in self._unsaved)
         self._unsaved, self._saved_at = [], self._access.clock.monotonic()
         yield
 
     def _write(self, connection: Connection) -> None:
         domain = self._job.task["domain"]
         store_readings(connection, domain, self._unsaved)
-        self._claims.release(connection, [reading.ad for reading in self._unsaved])
-        left = [ad for queue in self._queues.values() for ads in queue for ad in ads]
-        note_left(connection, domain, left)
+        self._reservations.release(connection, [reading.ad for reading in self._unsaved])
+        remaining_ads = [ad for queue in self._queues.values() for ads in queue for ad in ads]
+        note_left(connection, domain, remaining_ads)

@@ -1,7 +1,7 @@
-"""Read an advertiser's profile: its legal name, its verification, and whether it is political.
+"""Download an advertiser's profile: its legal name, verification, and whether it is political.
 
-That takes a request of its own, so it is a job of its own: a check neither waits for it nor fails
-with it.
+The profile takes an extra request to the ad archive. It is a separate job, so that updating the
+advertiser's ads neither waits for that request nor fails with it.
 """
 
 from collections.abc import Iterator
@@ -15,11 +15,11 @@ from ppcfetch.fetching.walk.postgres.profile_write import store_profile
 from ppcfetch.queue.postgres.kinds import Steps
 from ppcfetch.queue.worker_ports import Run
 
-_ASKED = text("UPDATE advertisers SET profile_at = now() WHERE advertiser_id = :advertiser")
+_TOUCH_PROFILE = text("UPDATE advertisers SET profile_at = now() WHERE advertiser_id = :advertiser")
 
 
 def read_profile(run: Run, *, access: ArchiveAccess, steps: Steps) -> Iterator[None]:
-    """Store the profile of one advertiser. What is stored stays if the archive has dropped it.
+    """Fetch and store an advertiser's profile; keep the old one if the archive has none.
 
     Raises: LeaseLost, Retryable, Permanent; `queue.outcome.decide` says what each means.
     """
@@ -31,6 +31,6 @@ def read_profile(run: Run, *, access: ArchiveAccess, steps: Steps) -> Iterator[N
 
 def _store(connection: Connection, advertiser_id: str, found: Advertiser | None) -> None:
     if found is None:
-        connection.execute(_ASKED, {"advertiser": advertiser_id})
+        connection.execute(_TOUCH_PROFILE, {"advertiser": advertiser_id})
     else:
         store_profile(connection, found)

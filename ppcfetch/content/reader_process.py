@@ -1,8 +1,8 @@
-"""Read pictures in a second process, which exists only while there are pictures to read.
+"""Run OCR in a subprocess, which exists only while there are pictures to read.
 
-Only the end of a process returns all the memory of an OCR engine. Run as a program, this file is
-that process: it answers each picture on its standard input with a transcript. It imports
-nothing that needs the database, whose libraries would take 30 MiB.
+An OCR engine returns all its memory only when its process exits. Run as a program, this file is
+that subprocess: it reads pickled pictures from standard input and writes back transcripts. It
+imports nothing that needs the database, whose libraries would take 30 MiB.
 """
 
 import os
@@ -23,7 +23,7 @@ _IDLE_SECONDS = 20.0
 
 
 class ReaderProcess:
-    """Transcribes like `PictureReader`. Only one thread may use it."""
+    """A proxy for a `PictureReader` in a subprocess. Only one thread may use it."""
 
     def __init__(self, *, idle_seconds: float = _IDLE_SECONDS) -> None:
         """Start the process, so that a broken engine fails before a picture is blamed for it.
@@ -36,7 +36,7 @@ class ReaderProcess:
         self._exchange(b"")
 
     def transcribe(self, body: bytes) -> Transcript:
-        """Return what a picture says. Raises: PpcFetchError if the process dies of it."""
+        """Return the text in a picture. Raises: PpcFetchError if the subprocess dies."""
         transcript: Transcript = self._exchange(body)
         return transcript
 
@@ -54,6 +54,7 @@ class ReaderProcess:
                 pass
 
     def _exchange(self, body: bytes) -> Any:
+        """Send a picture and return its transcript. An empty `body` is a ping, returning None."""
         if self._process is None or self._process.poll() is not None:
             self.close()
             command = [sys.executable, "-m", __name__]
@@ -78,10 +79,10 @@ def _send(pipe: IO[bytes], value: object) -> None:
 
 def _serve() -> None:
     # Ctrl-C and systemd signal both processes. This one goes on until its input ends.
-    for number in (signal.SIGINT, signal.SIGTERM):
-        signal.signal(number, signal.SIG_IGN)
-    answers = os.fdopen(os.dup(sys.stdout.fileno()), "wb")
-    os.dup2(sys.stderr.fileno(), sys.stdout.fileno())  # for whatever an engine prints
+    for signal_number in (signal.SIGINT, signal.SIGTERM):
+        signal.signal(signal_number, signal.SIG_IGN)
+    result_pipe = os.fdopen(os.dup(sys.stdout.fileno()), "wb")
+    os.dup2(sys.stderr.fileno(), sys.stdout.fileno())  # keep the engine's prints out of the pipe
 
     from ppcfetch.content.screenshots import PictureReader  # noqa: PLC0415 - only in this process
 
@@ -89,7 +90,7 @@ def _serve() -> None:
     with PictureReader() as reader, suppress(EOFError, BrokenPipeError):
         while True:
             body = pickle.load(sys.stdin.buffer)  # noqa: S301 - from our own process
-            _send(answers, reader.transcribe(body) if body else None)
+            _send(result_pipe, reader.transcribe(body) if body else None)
             release_memory()
 
 

@@ -1,6 +1,12 @@
-"""Ask for what ads say and look like: after each walk, and for people who look at them.
+"""Queue the jobs that download ad previews, placements, ad details and advertiser profiles.
 
-Such jobs have requesters of their own, so they take turns with the same person's checks.
+Workers call `queue_content` after updating a domain's ads (a check), and the site uses
+`ContentRequests` for users who view ads. A preview has an ad's text and picture; a placement is a
+country or platform. In the functions, `window` and `previews` limit the ads read automatically per
+domain, `lanes` limits concurrent background preview jobs, and `person` is a user ID.
+
+The job queue serves requesters round-robin. These jobs have separate requesters, such as
+`previews:7`, so they alternate with the same user's checks.
 """
 
 from collections.abc import Iterable, Sequence
@@ -47,53 +53,57 @@ PROFILE = "profile"
 """The kind of job that reads what the archive says about an advertiser's account."""
 
 JOBS_AT_ONCE = 10
-"""The most active jobs of these kinds that one person may have in each pool."""
+"""The maximum number of active jobs that one user may request in each pool."""
 ADS_AT_ONCE = 100
-"""The most ads that one request puts first."""
+"""The maximum number of ads that one request can prioritise."""
 DETAILS_AT_ONCE = 200
-"""The most ads of an advertiser whose details one request has read."""
+"""The maximum number of ads in one request for details."""
 
-_ADS_OF = "ads of "
-"""With an advertiser's ID, the subject of a job of `COUNTRIES` that reads its ads' details."""
+_BULK_DETAILS_PREFIX = "ads of "
+"""A job for many ads' details has the kind `COUNTRIES` and the subject "ads of <advertiser ID>"."""
 
 BEING_ASKED_ABOUT = f"""
 SELECT subject FROM jobs
 WHERE kind = 'details' AND state IN ('queued', 'running') AND kind <> 'walk'
 UNION ALL
 SELECT jsonb_array_elements_text(task -> 'creatives') FROM jobs
-WHERE kind = 'countries' AND subject = '{_ADS_OF}' || CAST(:advertiser AS text)
+WHERE kind = 'countries' AND subject = '{_BULK_DETAILS_PREFIX}' || CAST(:advertiser AS text)
     AND state IN ('queued', 'running') AND kind <> 'walk'
 """  # noqa: S608 -- our own text
-"""The ads of `:advertiser` whose details an active job covers."""
+"""Selects the IDs of ads with an active details job; of bulk jobs, only `:advertiser`'s count."""
 
 ASKED_IN_VAIN = f"""
 SELECT jsonb_array_elements_text(checkpoint -> 'skipped') FROM jobs
-WHERE kind = 'countries' AND subject = '{_ADS_OF}' || CAST(:advertiser AS text)
+WHERE kind = 'countries' AND subject = '{_BULK_DETAILS_PREFIX}' || CAST(:advertiser AS text)
     AND state = 'done' AND finished_at > now() - interval '1 hour'
 """  # noqa: S608 -- our own text
-"""Those whose details such a job has failed to get within the last hour."""
+"""Selects the ads of `:advertiser` whose details a bulk job failed to get in the last hour."""
 
-# From the look for an active job until the new one is committed.
-_LOCK = "hashtextextended('ppcfetch.' || CAST(:kind AS text) || ' ' || CAST(:subject AS text), 0)"
-_ONE_BY_ONE = text(f"SELECT pg_advisory_xact_lock({_LOCK})")
-_UNLESS_BUSY = text(f"SELECT pg_try_advisory_xact_lock({_LOCK})")
+# This lock prevents duplicates: it is held from looking for an active job until a new one commits.
+_LOCK_KEY_SQL = (
+    "hashtextextended('ppcfetch.' || CAST(:kind AS text) || ' ' || CAST(:subject AS text), 0)"
+)
+_LOCK_SUBJECT = text(f"SELECT pg_advisory_xact_lock({_LOCK_KEY_SQL})")
+_TRY_LOCK_SUBJECT = text(f"SELECT pg_try_advisory_xact_lock({_LOCK_KEY_SQL})")
 
-_REQUESTER = text("SELECT requester FROM jobs WHERE id = :id")
+_SELECT_REQUESTER = text("SELECT requester FROM jobs WHERE id = :id")
 
-_CHECKED_FOR = text("SELECT asked_by FROM fetches WHERE domain = :domain ORDER BY id DESC LIMIT 1")
+_SELECT_LAST_CHECK_USER = text(
+    "SELECT asked_by FROM fetches WHERE domain = :domain ORDER BY id DESC LIMIT 1"
+)
 
-_ACTIVE = text("""
+_SELECT_ACTIVE_JOB = text("""
 SELECT id FROM jobs
 WHERE kind = :kind AND subject = :subject AND state IN ('queued', 'running') AND kind <> 'walk'
 """)
 
-_OF_PERSON = text("""
+_COUNT_USER_JOBS = text("""
 SELECT count(*) FROM jobs
 WHERE pool = :pool AND requester = :requester AND state IN ('queued', 'running')
 """)
 
-# A job that nobody asked for names no placements.
-_BEING_LOOKED_UP = text("""
+# `placements` and `ads` are NULL for an automatic job.
+_SELECT_PLACEMENT_JOBS = text("""
 SELECT task -> 'placements' AS placements, task -> 'ads' AS ads FROM jobs
 WHERE kind = 'countries' AND subject = :subject AND state IN ('queued', 'running')
     AND kind <> 'walk'
@@ -106,10 +116,10 @@ SELECT NOT EXISTS ({DETAILS_FAILURE}) AND NOT EXISTS (
 ) FROM ads WHERE advertiser_id = :advertiser AND creative_id = :creative LIMIT 1
 """)  # noqa: S608 -- our own text
 
-_BEING_ASKED_ABOUT = text(BEING_ASKED_ABOUT)
+_SELECT_PENDING_ADS = text(BEING_ASKED_ABOUT)
 
-# The budget already counts the pages that a job has read, and at least one.
-_PROMISED = text("""
+# Pages that a user's jobs still need. The allowance already counts those read, at least one a job.
+_COUNT_RESERVED_PAGES = text("""
 SELECT coalesce(sum(jsonb_array_length(task -> 'creatives') - CAST(greatest(pages, 1) AS int)), 0)
 FROM jobs WHERE pool = 'bulk' AND requester = :requester AND state IN ('queued', 'running')
 """)
@@ -130,33 +140,33 @@ def queue_previews(
     requester: str = PREVIEWS,
     pool: Pool = Pool.BULK,
 ) -> int | None:
-    """Return the job that reads the previews of a domain, out of turn; None if they are read."""
+    """Give a domain a preview job without waiting; return its ID, or None if nothing is due."""
     job = NewJob(PREVIEWS, {"domain": domain}, domain, requester, pool)
-    return _put_once(connection, job) if _line_up(connection, domain, window).due else None
+    return _put_once(connection, job) if _requeue_domain(connection, domain, window).due else None
 
 
 def queue_next(connection: Connection, lanes: int = LANES) -> int:
-    """Queue jobs for the first domains in line, as far as lanes are free; return how many."""
+    """Create jobs for the next domains in the preview queue; return how many were taken."""
     domains = take_next(connection, lanes)
     for domain in domains:
-        # Whoever has the lock is about to put the domain in line again.
-        if connection.scalar(_UNLESS_BUSY, {"kind": PREVIEWS, "subject": domain}):
+        # If the lock is taken, its holder is about to requeue the domain anyway.
+        if connection.scalar(_TRY_LOCK_SUBJECT, {"kind": PREVIEWS, "subject": domain}):
             _put_once(connection, NewJob(PREVIEWS, {"domain": domain}, domain, PREVIEWS, Pool.BULK))
     return len(domains)
 
 
 def catch_up(database: Engine, lanes: int = LANES) -> int:
-    """Fill the lanes that no job has passed on, as after an upgrade or a rest; for sweeps."""
+    """Periodically fill preview slots left free, as by an upgrade or a postponed job."""
     with translated(), database.begin() as connection:
         return queue_next(connection, lanes)
 
 
 def pass_on(connection: Connection, job: Job, *, window: int, lanes: int) -> None:
-    """Queue what follows a job that ends: ads that are open, and the next domain in line."""
+    """Queue the successors of an ending preview job: for opened ads, and for the next domain."""
     domain = job.task["domain"]
-    due = _line_up(connection, domain, window).due
+    due = _requeue_domain(connection, domain, window).due
     if due and due[0].priority is Priority.OPENED:
-        requester = connection.execute(_REQUESTER, {"id": job.id}).scalar_one()
+        requester = connection.execute(_SELECT_REQUESTER, {"id": job.id}).scalar_one()
         _put_once(connection, NewJob(PREVIEWS, job.task, domain, requester, Pool.INTERACTIVE))
     queue_next(connection, lanes)
 
@@ -166,22 +176,22 @@ def queue_countries(
 ) -> None:
     """Queue a job that finds out where a domain's active ads are shown, unless that is known.
 
-    `placements` are those that workers look up unasked; without them, any country will do.
+    `placements` are searched automatically. If empty, a result for any country is enough.
     """
     if unknown_placements(connection, domain, placements, window, only_active=True) and all(
-        job.placements for job in _being_looked_up(connection, domain)
+        job.placements for job in _lock_placement_jobs(connection, domain)
     ):
-        requester = _background(COUNTRIES, _checked_for(connection, domain))
-        most = with_margin(len(placements) * most_pages(window))
+        requester = _background_requester(COUNTRIES, _last_check_user(connection, domain))
+        limit = with_margin(len(placements) * most_pages(window))
         task = {"domain": domain}
-        put(connection, [NewJob(COUNTRIES, task, domain, requester, Pool.BULK, max_searches=most)])
+        put(connection, [NewJob(COUNTRIES, task, domain, requester, Pool.BULK, max_searches=limit)])
 
 
 def queue_profile(connection: Connection, advertiser_id: str, person: int | None = None) -> None:
     """Queue a job that reads a known advertiser's profile, unless that is recent."""
     if connection.scalar(_NEEDS_PROFILE, {"advertiser": advertiser_id}):
         task = {"advertiser": advertiser_id}
-        requester = _background(PROFILE, person)
+        requester = _background_requester(PROFILE, person)
         _put_once(connection, NewJob(PROFILE, task, advertiser_id, requester, Pool.BULK))
 
 
@@ -193,8 +203,8 @@ def queue_content(
     with_countries: bool,
     placements: Sequence[str] = (),
 ) -> None:
-    """Queue what has to be read of a domain's ads after a walk."""
-    if _line_up(connection, domain, previews).due:
+    """Queue the preview, placement and profile jobs that a domain needs after a check."""
+    if _requeue_domain(connection, domain, previews).due:
         queue_next(connection)
     advertiser_id = DomainName(domain).advertiser_id
     if placements:
@@ -205,18 +215,18 @@ def queue_content(
     if with_countries or placements:
         queue_countries(connection, domain, previews, placements)
     if advertiser_id:
-        queue_profile(connection, advertiser_id, _checked_for(connection, domain))
+        queue_profile(connection, advertiser_id, _last_check_user(connection, domain))
 
 
 class ContentRequests:
-    """What signed-in people may ask for. All methods return at once; workers do the reading."""
+    """Queues downloads for signed-in users. Methods return immediately; workers do the work."""
 
     def __init__(self, engine: Engine, publisher: Publisher, *, previews: int, window: int) -> None:
         """Prepare requests.
 
         Args:
-            previews: ads of a domain whose previews are read unasked.
-            window: jobs of a pool that are ready in the stream.
+            previews: how many ads of a domain have their previews read automatically.
+            window: how many jobs of a pool are kept ready in its Redis stream.
         """
         self._engine = engine
         self._publisher = publisher
@@ -224,25 +234,25 @@ class ContentRequests:
         self._window = window
 
     def request_previews(self, domain: DomainName, person: int) -> bool:
-        """Have the previews of a domain's newest ads read now, for the person who opened its page.
+        """Prioritise the previews of a domain's newest ads, for a user who opened its page.
 
-        Return whether they are being read; False means that nothing is left to read.
-        Raises: NotAllowedNow if too many requests of this person are active.
+        Return whether a job is reading them; False means that nothing is left to read.
+        Raises: NotAllowedNow if the user has too many active requests.
         """
         with translated(), self._engine.begin() as connection:
             job_id = _active_job(connection, PREVIEWS, domain.name)
             if job_id is None:
-                _refuse_too_many(connection, person)
+                _enforce_job_limit(connection, person)
                 want_pictures_again(connection, domain.name)
                 job_id = self._queue(connection, domain, person)
         return self._promote(job_id, person)
 
     def request_ads(self, domain: DomainName, ads: Iterable[AdKey], person: int) -> bool:
-        """Have the ads that a person has open read before all others, however old they are.
+        """Give top priority to the ads that a user has opened, however old they are.
 
-        Deleted pictures are requested again. Unknown ads, and those beyond `ADS_AT_ONCE`, are left
-        out. Return whether any preview is being requested.
-        Raises: NotAllowedNow if too many requests of this person are active.
+        Deleted pictures are requested again. Unknown ads, and ads beyond `ADS_AT_ONCE`, are
+        ignored. Return whether any preview is being requested.
+        Raises: NotAllowedNow if the user has too many active requests.
         """
         keys = {ad for ad in islice(ads, ADS_AT_ONCE) if "\0" not in "".join(ad)}
         with translated(), self._engine.begin() as connection:
@@ -252,7 +262,7 @@ class ContentRequests:
             if not unread:
                 return False
             if _active_job(connection, PREVIEWS, domain.name) is None:
-                _refuse_too_many(connection, person)
+                _enforce_job_limit(connection, person)
             mark_opened(connection, domain.name, unread)
             job_id = self._queue(connection, domain, person)
         return self._promote(job_id, person)
@@ -260,10 +270,11 @@ class ContentRequests:
     def request_details(
         self, advertiser_id: str, creative_id: str, person: int, *, pool: Pool = Pool.INTERACTIVE
     ) -> bool:
-        """Have the archive's own page of an ad read now: countries, variants and audience.
+        """Queue the download of an ad's details: countries, variants and audience.
 
-        Return whether it is being read; False if it was within a day, or failed within an hour.
-        Raises: NotFound; NotAllowedNow if too many requests of this person are active.
+        Return whether a job is reading them; False if they were read within the last day, or failed
+        within the last hour.
+        Raises: NotFound; NotAllowedNow if the user has too many active requests.
         """
         task = {"advertiser": advertiser_id, "creative": creative_id}
         with translated(), self._engine.begin() as connection:
@@ -273,7 +284,7 @@ class ContentRequests:
             is_awaited = pool is Pool.INTERACTIVE
             job_id = _active_job(connection, DETAILS, creative_id) if is_awaited else None
             if job_id is None and needed:
-                _refuse_too_many(connection, person, pool)
+                _enforce_job_limit(connection, person, pool)
                 job = NewJob(DETAILS, task, creative_id, _requester(person), pool)
                 job_id = _put_once(connection, job)
                 queue_profile(connection, advertiser_id, person)
@@ -287,25 +298,25 @@ class ContentRequests:
         *,
         pages_per_day: int | None = None,
     ) -> bool:
-        """Have the details of an advertiser's ads read by one job, in the background.
+        """Queue one background job for the details of several ads of an advertiser.
 
-        Each ad takes a page of the person's budget. Those beyond it or `DETAILS_AT_ONCE` are left
-        out, and so are those under way. Return whether any was added.
-        Raises: BudgetUsed; NotAllowedNow if too many requests of this person are active.
+        Each ad costs one page of the user's allowance. Ads beyond the allowance or
+        `DETAILS_AT_ONCE`, and ads in progress, are skipped. Return whether any ad was queued.
+        Raises: BudgetUsed; NotAllowedNow if the user has too many active requests.
         """
-        subject, requester = f"{_ADS_OF}{advertiser_id}", _requester(person)
+        subject, requester = f"{_BULK_DETAILS_PREFIX}{advertiser_id}", _requester(person)
         with translated(), self._engine.begin() as connection:
             for lock in (requester, subject):
-                connection.execute(_ONE_BY_ONE, {"kind": COUNTRIES, "subject": lock})
-            begun = set(connection.scalars(_BEING_ASKED_ABOUT, {"advertiser": advertiser_id}))
-            wanted = [one for one in creative_ids if one not in begun][:DETAILS_AT_ONCE]
-            if not wanted:
+                connection.execute(_LOCK_SUBJECT, {"kind": COUNTRIES, "subject": lock})
+            pending = set(connection.scalars(_SELECT_PENDING_ADS, {"advertiser": advertiser_id}))
+            ad_ids = [ad_id for ad_id in creative_ids if ad_id not in pending][:DETAILS_AT_ONCE]
+            if not ad_ids:
                 return False
-            _refuse_too_many(connection, person, Pool.BULK)
-            wanted = wanted[: _pages_left(connection, person, pages_per_day)]
-            task = {"domain": advertiser_id, "creatives": wanted, "person": person}
-            most = with_margin(len(wanted))
-            job = NewJob(COUNTRIES, task, subject, requester, Pool.BULK, max_searches=most)
+            _enforce_job_limit(connection, person, Pool.BULK)
+            ad_ids = ad_ids[: _pages_left(connection, person, pages_per_day)]
+            task = {"domain": advertiser_id, "creatives": ad_ids, "person": person}
+            limit = with_margin(len(ad_ids))
+            job = NewJob(COUNTRIES, task, subject, requester, Pool.BULK, max_searches=limit)
             [job_id] = put(connection, [job])
             queue_profile(connection, advertiser_id, person)
         return self._publish(job_id)
@@ -319,24 +330,24 @@ class ContentRequests:
         *,
         pages_per_day: int | None = None,
     ) -> bool:
-        """Have a domain's most recently shown ads looked up in some countries or on platforms.
+        """Queue searches for a domain's `ads` most recently shown ads in these placements.
 
-        Each page counts against the person's budget. What is known or under way costs nothing.
-        Return whether any is being looked up; False means that all are known.
-        Raises: BudgetUsed; NotAllowedNow if too many requests of this person are active.
+        Each page counts against the user's allowance. Placements that are known or in progress cost
+        nothing. Return whether any is being searched; False means that all are known.
+        Raises: BudgetUsed; NotAllowedNow if the user has too many active requests.
         """
         with translated(), self._engine.begin() as connection:
-            jobs = _being_looked_up(connection, domain.name)
-            begun = {one for job in jobs if (job.ads or 0) >= ads for one in job.placements}
+            jobs = _lock_placement_jobs(connection, domain.name)
+            pending = {code for job in jobs if (job.ads or 0) >= ads for code in job.placements}
             unknown = unknown_placements(connection, domain.name, placements, ads, again=True)
-            wanted = [placement for placement in unknown if placement not in begun]
-            if not wanted:
+            to_search = [placement for placement in unknown if placement not in pending]
+            if not to_search:
                 return bool(unknown)
-            _refuse_too_many(connection, person, Pool.BULK)
+            _enforce_job_limit(connection, person, Pool.BULK)
             keep_budget(connection, person, pages_per_day)
-            task = {"domain": domain.name, "placements": wanted, "ads": ads, "person": person}
-            requester, most = _requester(person), len(wanted) * most_pages(ads)
-            job = NewJob(COUNTRIES, task, domain.name, requester, Pool.BULK, max_searches=most)
+            task = {"domain": domain.name, "placements": to_search, "ads": ads, "person": person}
+            requester, limit = _requester(person), len(to_search) * most_pages(ads)
+            job = NewJob(COUNTRIES, task, domain.name, requester, Pool.BULK, max_searches=limit)
             [job_id] = put(connection, [job])
         return self._publish(job_id)
 
@@ -347,7 +358,7 @@ class ContentRequests:
         )
 
     def _promote(self, job_id: int | None, person: int) -> bool:
-        """Move a job to the front for a person who waits for it, and publish it.
+        """Move a job to the front for a user who is waiting for it, and publish it.
 
         This follows the commit of the request, which may have waited for a lock and then found a
         background job that was queued meanwhile.
@@ -358,76 +369,83 @@ class ContentRequests:
         return self._publish(job_id)
 
     def _publish(self, job_id: int | None) -> bool:
-        """Publish a job if it is its turn. What fails here is done by the next sweep."""
+        """Publish a job if its turn has come, and return whether there is a job.
+
+        If publishing fails, the workers' periodic sweep publishes the job later.
+        """
         if job_id is None:
             return False
         publish_committed(self._publisher, admit_committed(self._engine, self._window, [job_id]))
         return True
 
 
-def _line_up(connection: Connection, domain: str, window: int) -> Plan:
-    """Find out what is left to read of a domain, and give it its place in line."""
-    connection.execute(_ONE_BY_ONE, {"kind": PREVIEWS, "subject": domain})
+def _requeue_domain(connection: Connection, domain: str, window: int) -> Plan:
+    """Return a domain's pending previews, and update its entry in the preview queue."""
+    connection.execute(_LOCK_SUBJECT, {"kind": PREVIEWS, "subject": domain})
     plan = plan_reading(connection, domain, window)
     join_line(connection, domain, plan)
     return plan
 
 
-def _being_looked_up(connection: Connection, domain: str) -> Sequence[Row[Any]]:
-    """Return the active jobs for a domain's placements. Nobody else adds one until the commit."""
-    connection.execute(_ONE_BY_ONE, {"kind": COUNTRIES, "subject": domain})
-    return connection.execute(_BEING_LOOKED_UP, {"subject": domain}).all()
+def _lock_placement_jobs(connection: Connection, domain: str) -> Sequence[Row[Any]]:
+    """Return a domain's active placement jobs, and block new ones until the commit."""
+    connection.execute(_LOCK_SUBJECT, {"kind": COUNTRIES, "subject": domain})
+    return connection.execute(_SELECT_PLACEMENT_JOBS, {"subject": domain}).all()
 
 
-def _pages_left(connection: Connection, person: int, most: int | None) -> int | None:
-    """Return a person's pages that no job is about to use, None without a limit.
+def _pages_left(connection: Connection, person: int, daily_limit: int | None) -> int | None:
+    """Return the user's remaining pages that no job has reserved, or None if unlimited.
 
     Raises: BudgetUsed.
     """
-    keep_budget(connection, person, most)
-    left = checks_left(connection, person, most)
-    if left is None:
+    keep_budget(connection, person, daily_limit)
+    remaining = checks_left(connection, person, daily_limit)
+    if remaining is None:
         return None
-    promised: int = connection.execute(_PROMISED, {"requester": _requester(person)}).scalar_one()
-    if left <= promised:
+    reserved: int = connection.execute(
+        _COUNT_RESERVED_PAGES, {"requester": _requester(person)}
+    ).scalar_one()
+    if remaining <= reserved:
         raise BudgetUsed(_("Your waiting requests need the rest of your allowance. Try later."))
-    return left - promised
+    return remaining - reserved
 
 
 def _requester(person: int) -> str:
-    """Return whose turn the jobs of a person take: not that of their fetches."""
+    """Return the queue requester for a user's content jobs, distinct from that of checks."""
     return f"{PREVIEWS}:{person}"
 
 
-def _background(kind: str, person: int | None) -> str:
-    """Return whose turn a job takes that follows from a person's request, or from a command."""
+def _background_requester(kind: str, person: int | None) -> str:
+    """Return the queue requester for a follow-up job; `person` is None after a command."""
     return kind if person is None else f"{kind}:{person}"
 
 
-def _checked_for(connection: Connection, domain: str) -> int | None:
+def _last_check_user(connection: Connection, domain: str) -> int | None:
     """Return who requested the latest check of a domain."""
-    person: int | None = connection.scalar(_CHECKED_FOR, {"domain": domain})
+    person: int | None = connection.scalar(_SELECT_LAST_CHECK_USER, {"domain": domain})
     return person
 
 
 def _active_job(connection: Connection, kind: str, subject: str) -> int | None:
-    job_id: int | None = connection.scalar(_ACTIVE, {"kind": kind, "subject": subject})
+    job_id: int | None = connection.scalar(_SELECT_ACTIVE_JOB, {"kind": kind, "subject": subject})
     return job_id
 
 
 def _put_once(connection: Connection, job: NewJob) -> int:
     """Return the active job of this kind for the same subject; queue this one if there is none."""
-    connection.execute(_ONE_BY_ONE, {"kind": job.kind, "subject": job.subject})
+    connection.execute(_LOCK_SUBJECT, {"kind": job.kind, "subject": job.subject})
     active = _active_job(connection, job.kind, job.subject)
     return put(connection, [job])[0] if active is None else active
 
 
-def _refuse_too_many(connection: Connection, person: int, pool: Pool = Pool.INTERACTIVE) -> None:
-    busy = connection.scalar(_OF_PERSON, {"requester": _requester(person), "pool": pool}) or 0
-    if busy >= JOBS_AT_ONCE:
+def _enforce_job_limit(connection: Connection, person: int, pool: Pool = Pool.INTERACTIVE) -> None:
+    job_count = (
+        connection.scalar(_COUNT_USER_JOBS, {"requester": _requester(person), "pool": pool}) or 0
+    )
+    if job_count >= JOBS_AT_ONCE:
         raise NotAllowedNow(
             plural(
-                busy,
+                job_count,
                 "{} of your requests is still being worked on. Please try again in a minute.",
                 "{} of your requests are still being worked on. Please try again in a minute.",
             )

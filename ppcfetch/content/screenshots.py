@@ -1,6 +1,8 @@
-"""Read the words in a picture: the fields of a text ad's screenshot, or what a banner says.
+"""Extract text from ad pictures by OCR: a text ad's fields, or a banner's loose words.
 
-Wrong words are worse than none, so a text ad is read whole or not at all.
+The ad archive shows many text ads only as screenshots. Wrong text is worse than none, so a text
+ad's headline and description are read completely or not at all. From any other picture, only
+high-confidence words are kept. `reader_process` runs this module in a subprocess.
 """
 
 import re
@@ -33,40 +35,41 @@ WIDTH = 720
 BORDER = 20
 MAX_HEIGHT = 1000
 MIN_OF_ADDRESS = 55
-"""An address is no word, so models are less sure of it."""
+"""The minimum confidence (0 to 100) in a display URL. It is low because URLs are not words."""
 CERTAIN = 0.9
-"""How likely a writing system must be for a line of a banner, where photos look like anything."""
+"""The probability needed to treat a banner line as non-Latin; photos can resemble any script."""
 
-_WORD = re.compile(r"[^\W\d_]{3}|[\u0900-\u097f\u0e00-\u0e7f]{3}|[\u3040-\ud7a3]{2}")
-_MIN_LENGTH = 4
-"""In heights of a line: shorter ones do not show their writing system."""
+_WORD_PATTERN = re.compile(r"[^\W\d_]{3}|[\u0900-\u097f\u0e00-\u0e7f]{3}|[\u3040-\ud7a3]{2}")
+"""A plausible word: three letters, or two characters of Chinese, Japanese or Korean."""
+_MIN_ASPECT_RATIO = 4
+"""A line with a lower ratio of width to height is too short to identify its writing system."""
 
 
 class PictureReader:
-    """Reads pictures one after the other."""
+    """Runs OCR on WebP pictures, one at a time, keeping the models loaded."""
 
     def __init__(self, engine: str | None = None) -> None:
-        """Use one engine of `model.installed_engines`, or for each picture one that can read it."""
+        """Use only `engine`, or by default whichever installed engine can read each picture."""
         self.name = engine or " with ".join(installed_engines())
         self._models = Models(engine)
         self._models.load(self._models.names(LATIN)[0])
 
     def models(self) -> list[str]:
-        """Return the models that it can use, including those installed since it started."""
+        """Return the names of the usable models, including any installed since start-up."""
         return self._models.names()
 
     def transcribe(self, body: bytes) -> Transcript:
-        """Return what a picture says and which model has read it, or why it gives no words."""
-        picture = _opened(body)
-        return self._text_ad(picture) or self._sure_words(picture)
+        """Return a picture's text and the model that read it, or the reason for finding none."""
+        picture = _decode_picture(body)
+        return self._read_text_ad(picture) or self._read_banner(picture)
 
     def read(self, body: bytes) -> Words | None:
         """Return the words in the screenshot of a text ad, or None if they cannot be read."""
-        read = self._text_ad(_opened(body))
-        return read.found if read and isinstance(read.found, Words) else None
+        transcript = self._read_text_ad(_decode_picture(body))
+        return transcript.found if transcript and isinstance(transcript.found, Words) else None
 
     def read_any(self, body: bytes) -> Words | str:
-        """Return the fields of a text ad; of any other picture, the words that are certain."""
+        """Return a text ad's fields, or the high-confidence words of any other picture."""
         return self.transcribe(body).found
 
     def close(self) -> None:
@@ -84,88 +87,91 @@ class PictureReader:
     ) -> None:
         self.close()
 
-    def _text_ad(self, picture: Image.Image) -> Transcript | None:
-        """Return None unless the picture is laid out as a text ad."""
+    def _read_text_ad(self, picture: Image.Image) -> Transcript | None:
+        """Read the fields of a text ad; return None if the picture is not laid out as one."""
         scale = WIDTH / picture.width
         cleaned = without_photos(picture) if picture.height * scale <= 2 * MAX_HEIGHT else None
-        rows = rows_of(_enlarged(cleaned, scale)) if cleaned else []
-        parts = parts_of([_line(row) for row in rows])
-        address = parts and self._address(rows[parts.address])
-        if not parts or not address:
+        rows = rows_of(_scale_and_pad(cleaned, scale)) if cleaned else []
+        parts = parts_of([_to_line(row) for row in rows])
+        url_words = parts and self._read_url(rows[parts.address])
+        if not parts or not url_words:
             return None
-        main = [*parts.headline, *parts.description]
-        attempt = self._models.read([rows[number].picture for number in main])
+        main_rows = [*parts.headline, *parts.description]
+        attempt = self._models.read([rows[index].picture for index in main_rows])
         if isinstance(attempt, str):
             return Transcript(unread=attempt)
-        read = {parts.address: address, **dict(zip(main, attempt.rows, strict=True))}
-        for number in (*range(parts.address)[-1:], *parts.sitelinks):
-            words = self._models.row(attempt.model, rows[number].picture)
-            read[number] = words if is_legible(words, MIN_CONFIDENCE) else ()
-        is_reversed = _is_reversed([word for row in attempt.rows for word in row])
-        lines = [_line(row, read.get(number, ())) for number, row in enumerate(rows)]
-        fields = fields_of([replace(line, is_right_to_left=is_reversed) for line in lines])
-        if fields and fields.display_url and confidence_in(address) < MIN_OF_ADDRESS:
-            # In another writing system, it is the path that Latin models cannot read.
+        words_by_row = {parts.address: url_words, **dict(zip(main_rows, attempt.rows, strict=True))}
+        # The business name (the row above the URL) and the sitelinks are dropped if illegible.
+        for index in (*range(parts.address)[-1:], *parts.sitelinks):
+            words = self._models.row(attempt.model, rows[index].picture)
+            words_by_row[index] = words if is_legible(words, MIN_CONFIDENCE) else ()
+        is_rtl = _is_rtl([word for row in attempt.rows for word in row])
+        lines = [_to_line(row, words_by_row.get(index, ())) for index, row in enumerate(rows)]
+        fields = fields_of([replace(line, is_right_to_left=is_rtl) for line in lines])
+        if fields and fields.display_url and confidence_in(url_words) < MIN_OF_ADDRESS:
+            # Drop a doubtful URL. A non-Latin ad keeps the host: Latin models only fail on its
+            # path.
             host, slash, _ = fields.display_url.partition("/")
-            is_path = slash and attempt.model not in WRITING_SYSTEMS[LATIN]
-            fields = replace(fields, display_url=host if is_path else None)
+            has_foreign_path = slash and attempt.model not in WRITING_SYSTEMS[LATIN]
+            fields = replace(fields, display_url=host if has_foreign_path else None)
         return Transcript(fields or "", attempt.model)
 
-    def _address(self, row: Row) -> Sequence[Found]:
-        """Return the words of a row if they are an address, however doubtful."""
+    def _read_url(self, row: Row) -> Sequence[Found]:
+        """Return a row's words if they form a URL, even with low confidence; else nothing."""
         best: Sequence[Found] = ()
         for model in self._models.names(LATIN):
             words = self._models.row(model, row.picture)
-            best = words if address_in(_line(row, words)) else best
+            best = words if address_in(_to_line(row, words)) else best
             if confidence_in(best) >= MIN_OF_ADDRESS:
                 break
         return best
 
-    def _sure_words(self, picture: Image.Image) -> Transcript:
-        large = _enlarged(picture, min(2, MAX_HEIGHT / max(picture.size)))
-        used = first = self._models.names(LATIN)[0]
-        said, unread = [], UNCLEAR
-        for line in self._models.load(first).lines(large, is_block=False):
-            words, row = line, _around(line, large)
-            if name := _other_writing_system(line, row):
-                models = self._models.names(name)
-                words = self._models.row(used := models[0], row) if models else ()
-                unread = unread if models else name
-            sure = [Word(word.text, 0, 0) for word in words if word.confidence >= SURE]
-            said.append(Line(sure, is_blue=False, is_right_to_left=_is_reversed(words)).text)
-        return Transcript(" ".join(filter(_WORD.search, said)), used, unread)
+    def _read_banner(self, picture: Image.Image) -> Transcript:
+        large = _scale_and_pad(picture, min(2, MAX_HEIGHT / max(picture.size)))
+        model = latin_model = self._models.names(LATIN)[0]
+        texts, empty_reason = [], UNCLEAR
+        for line in self._models.load(latin_model).lines(large, is_block=False):
+            words, row = line, _crop_line(line, large)
+            if writing_system := _other_writing_system(line, row):
+                models = self._models.names(writing_system)
+                words = self._models.row(model := models[0], row) if models else ()
+                empty_reason = empty_reason if models else writing_system
+            confident = [Word(word.text, 0, 0) for word in words if word.confidence >= SURE]
+            texts.append(Line(confident, is_blue=False, is_right_to_left=_is_rtl(words)).text)
+        return Transcript(" ".join(filter(_WORD_PATTERN.search, texts)), model, empty_reason)
 
 
 def _other_writing_system(line: Sequence[Found], row: Image.Image) -> str | None:
-    """Return what a line of a banner is written in, if the first model is unsure of it."""
-    if confidence_in(line) >= SURE or row.width < _MIN_LENGTH * row.height:
+    """Return the non-Latin writing system of a line that the Latin model read poorly, if any."""
+    if confidence_in(line) >= SURE or row.width < _MIN_ASPECT_RATIO * row.height:
         return None
     odds = likelihoods(row)
     return next((name for name in WRITING_SYSTEMS if name != LATIN and odds[name] > CERTAIN), None)
 
 
-def _is_reversed(words: Sequence[Found]) -> bool:
+def _is_rtl(words: Sequence[Found]) -> bool:
+    """Return whether more than a third of the words are written right to left."""
     return 3 * sum(is_right_to_left(word.text) for word in words) > len(words)
 
 
-def _opened(body: bytes) -> Image.Image:
+def _decode_picture(body: bytes) -> Image.Image:
     with Image.open(BytesIO(body), formats=("WEBP",)) as opened:
         return opened.convert("RGB")
 
 
-def _enlarged(picture: Image.Image, scale: float) -> Image.Image:
+def _scale_and_pad(picture: Image.Image, scale: float) -> Image.Image:
     size = (max(round(picture.width * scale), 1), max(round(picture.height * scale), 1))
     return ImageOps.expand(picture.resize(size, Image.Resampling.LANCZOS), BORDER, "white")
 
 
-def _around(words: Sequence[Found], picture: Image.Image) -> Image.Image:
+def _crop_line(words: Sequence[Found], picture: Image.Image) -> Image.Image:
     """Return a line of a banner as dark letters on white."""
     lefts, tops, rights, bottoms = zip(*(word.box for word in words), strict=True)
     part = picture.crop((min(lefts) - 2, min(tops) - 2, max(rights) + 2, max(bottoms) + 2))
     return ImageOps.expand(on_white(part), MARGIN, "white").convert("RGB")
 
 
-def _line(row: Row, words: Sequence[Found] = ()) -> Line:
+def _to_line(row: Row, words: Sequence[Found] = ()) -> Line:
     left, top, _, bottom = row.box
     placed = [Word(word.text, left + word.box[0], left + word.box[2]) for word in words]
     return Line(placed, row.is_blue, top, bottom, row.shade, row.has_stars)

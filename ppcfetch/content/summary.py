@@ -1,4 +1,4 @@
-"""What follows when a check has read a domain to its end."""
+"""Follow-up work after a worker has finished updating a domain's ads (a check)."""
 
 from collections.abc import Sequence
 from datetime import date, timedelta
@@ -10,7 +10,7 @@ from ppcfetch.tracking.events.activity import SMALL, count_if_awaited
 from ppcfetch.tracking.events.day_queue import MERGE, QueuedDays, work_through
 from ppcfetch.tracking.lists.summary import store_summaries
 
-_LEAVE_TO_SWEEP = text(f"""
+_DEFER_IF_LARGE = text(f"""
 INSERT INTO event_queue (domain, task, first_day, last_day)
 SELECT :domain, 'summary', CAST(checked_at AS date), CAST(checked_at AS date)
 FROM domains JOIN fetches ON fetches.id = complete_fetch_id
@@ -26,11 +26,12 @@ def finish_walk(
     with_countries: bool,
     placements: Sequence[str] = (),
 ) -> None:
-    """Store what lists show of the domain, and queue the reading of its newest ads.
+    """Store the domain's summary for users' lists, and queue the download of its newest ads.
 
-    Both take longer the more a domain has, so a short check of a large one leaves them to a sweep.
+    Both take longer the more ads a domain has. So after a short (incremental) check of a large
+    domain they are deferred to `finish_queued`, which workers call periodically.
     """
-    if connection.execute(_LEAVE_TO_SWEEP, {"domain": domain, "small": SMALL}).rowcount:
+    if connection.execute(_DEFER_IF_LARGE, {"domain": domain, "small": SMALL}).rowcount:
         return
     count_if_awaited(connection, domain)
     store_summary(connection, domain)
@@ -42,7 +43,7 @@ def finish_walk(
 def finish_queued(
     engine: Engine, length: timedelta, *, previews: int, placements: Sequence[str] = ()
 ) -> int:
-    """Do what `finish_walk` has left to a sweep, for this long; return for how many domains.
+    """Spend up to `length` on work that `finish_walk` deferred; return the number of domains.
 
     Raises: DatabaseUnavailable.
     """

@@ -1,8 +1,9 @@
-"""Transcribe pictures: store the words that can be read in screenshots of text ads and in banners.
+"""The OCR process's main loop: transcribe stored screenshots of text ads and banners.
 
-This needs no job: whatever process has time takes the most urgent picture. If the process dies, the
-picture is taken once more and then never again, so that one on which the engine crashes cannot stop
-the others. When no picture waits, kept ones are read again if the reader has improved.
+This does not use the job queue. Any idle process reserves the most urgent picture by setting
+`transcribe_at`, the time at which others may retry it. If the process dies, the picture is retried
+only once, so that a picture that crashes OCR cannot block the others. When no new picture is
+waiting, stored pictures are transcribed again if the OCR code or models have improved.
 """
 
 import time
@@ -33,22 +34,24 @@ from ppcfetch.infrastructure.database.notifications import wait_for_notification
 from ppcfetch.infrastructure.database.releases import refuse_if_outdated
 
 IDLE_SECONDS = 2.0
-"""How long to wait without a database, or behind a pooler when there is nothing to do."""
+"""The polling delay while the database is down, or a connection pooler prevents notifications."""
 REPORT_SECONDS = 15.0
 REREAD_SECONDS = 3600.0
-"""How often kept pictures are looked through: one that was deleted may have come back."""
+"""The delay between scans of stored pictures: a deleted picture may have been downloaded again."""
 
-_IS_FREE = "(transcribe_at IS NULL OR transcribe_at <= clock_timestamp())"
-_RETRY_AT = "clock_timestamp() + interval '2 minutes'"
+_UNRESERVED_SQL = "(transcribe_at IS NULL OR transcribe_at <= clock_timestamp())"
+_RETRY_AT_SQL = "clock_timestamp() + interval '2 minutes'"
 
-_TAKE = text(f"""
+# Reserves and returns the most urgent picture. A second reservation clears `to_transcribe`, so
+# there is no third.
+_RESERVE_NEXT_PICTURE = text(f"""
 WITH next AS MATERIALIZED (
     SELECT picture FROM ad_content
-    WHERE to_transcribe AND picture IS NOT NULL AND {_IS_FREE}
+    WHERE to_transcribe AND picture IS NOT NULL AND {_UNRESERVED_SQL}
     ORDER BY priority, read_at LIMIT 1
     FOR UPDATE SKIP LOCKED
 ), taken AS (
-    UPDATE ad_content SET to_transcribe = transcribe_at IS NULL, transcribe_at = {_RETRY_AT}
+    UPDATE ad_content SET to_transcribe = transcribe_at IS NULL, transcribe_at = {_RETRY_AT_SQL}
     WHERE (domain, advertiser_id, creative_id) IN (
         SELECT domain, advertiser_id, creative_id FROM ad_content
         WHERE picture = (SELECT picture FROM next) AND to_transcribe
@@ -58,10 +61,10 @@ WITH next AS MATERIALIZED (
 SELECT hash, body FROM pictures JOIN next ON next.picture = pictures.hash
 """)  # noqa: S608 -- our own names
 
-# Returns the next picture to read again, or else how far it has looked.
-_LOOK = text(f"""
+# Returns the hash of the first outdated picture in the next batch, or else the batch's last hash.
+_SCAN_FOR_OUTDATED = text(f"""
 WITH step AS NOT MATERIALIZED (
-    SELECT picture, {IS_OUTDATED} AND {_IS_FREE} AS is_due FROM ad_content
+    SELECT picture, {IS_OUTDATED} AND {_UNRESERVED_SQL} AS is_due FROM ad_content
     WHERE picture > :after ORDER BY picture LIMIT :step
 )
 (SELECT picture FROM step WHERE is_due ORDER BY picture LIMIT 1)
@@ -69,13 +72,14 @@ UNION ALL (SELECT picture FROM step ORDER BY picture DESC LIMIT 1)
 LIMIT 1
 """)  # noqa: S608 -- our own names
 
-_TAKE_AGAIN = text(f"""
+# Reserves and returns an outdated picture. `is_last_try` means that an earlier try never finished.
+_RESERVE_OUTDATED = text(f"""
 WITH due AS (
     SELECT domain, advertiser_id, creative_id, transcribe_at FROM ad_content
-    WHERE picture = :hash AND {IS_OUTDATED} AND {_IS_FREE}
+    WHERE picture = :hash AND {IS_OUTDATED} AND {_UNRESERVED_SQL}
     FOR UPDATE SKIP LOCKED
 ), taken AS (
-    UPDATE ad_content SET transcribe_at = {_RETRY_AT}
+    UPDATE ad_content SET transcribe_at = {_RETRY_AT_SQL}
     WHERE (domain, advertiser_id, creative_id)
         IN (SELECT domain, advertiser_id, creative_id FROM due)
 )
@@ -83,12 +87,12 @@ SELECT hash, body, EXISTS (SELECT FROM due WHERE transcribe_at IS NOT NULL) AS i
 FROM pictures WHERE hash = :hash AND EXISTS (SELECT FROM due)
 """)  # noqa: S608 -- our own names
 
-_LAST_TRY = text(f"""
+_RECORD_LAST_TRY = text(f"""
 UPDATE ad_content SET {TRIED}
 WHERE picture = :hash AND {IS_OUTDATED} AND transcribe_at IS NOT NULL
 """)  # noqa: S608 -- our own names
 
-_REPORT = text("""
+_UPSERT_HEARTBEAT = text("""
 INSERT INTO facts (name, value)
 VALUES (:name, json_build_object(
     'engine', CAST(:engine AS text), 'seconds', CAST(:seconds AS float), 'at', clock_timestamp()
@@ -96,9 +100,9 @@ VALUES (:name, json_build_object(
 ON CONFLICT (name) DO UPDATE SET value = excluded.value
 """)
 
-_LEAVE = text("DELETE FROM facts WHERE name = :name")
+_DELETE_HEARTBEAT = text("DELETE FROM facts WHERE name = :name")
 
-_SAMPLE = text("""
+_SELECT_TEXT_AD_PICTURES = text("""
 SELECT body FROM ad_content JOIN pictures ON pictures.hash = ad_content.picture
 WHERE source IS DISTINCT FROM 'script' AND EXISTS (
     SELECT FROM ads WHERE format = 1 AND (ads.domain, ads.advertiser_id, ads.creative_id)
@@ -111,7 +115,7 @@ ORDER BY read_at DESC LIMIT :count
 Reader = Callable[[bytes], Words | None]
 """Returns the words in a picture, or None if they cannot be read."""
 AnyReader = Callable[[bytes], Transcript | Words | str | None]
-"""May also return a whole transcript, or plain text for what is not laid out as a text ad."""
+"""Like `Reader`, but may also return a `Transcript`, or plain text for a banner."""
 
 
 def transcribe_all(
@@ -123,44 +127,46 @@ def transcribe_all(
     models: Callable[[], Sequence[str]] = tuple,
     when_idle: Callable[[], None] = lambda: None,
 ) -> None:
-    """Transcribe one picture after the other until `stopping` is set.
+    """Transcribe pictures one at a time until `stopping` is set.
 
-    Meanwhile `doctor` and the site can see that the OCR engine of this name runs, and how fast.
-    `models` returns those that `read` can use now; without any, no picture is read again.
-    `when_idle` is called before each wait.
+    A heartbeat shows `ppcfetch doctor` and the site that the OCR engine `name` is running, and how
+    fast. `models` returns the OCR models that `read` can use now; without any, no picture is
+    transcribed again. `when_idle` is called before each wait.
     """
     wait, report_at = 0.0, 0.0
-    took = deque([1.0], maxlen=20)
+    durations = deque([1.0], maxlen=20)
     rereading = Rereading(engine, read)
     while not stopping.wait(wait):
-        began, usable, wait = time.monotonic(), models(), 0.0
+        start, usable_models, wait = time.monotonic(), models(), 0.0
         try:
-            if began >= report_at:
-                _note(engine, _REPORT, {"engine": name, "seconds": fmean(took)})
-                report_at = began + REPORT_SECONDS
-            if transcribe_next(engine, read, usable):
-                took.append(time.monotonic() - began)
-            elif not (usable and rereading.next(usable)):
+            if start >= report_at:
+                _write_heartbeat(
+                    engine, _UPSERT_HEARTBEAT, {"engine": name, "seconds": fmean(durations)}
+                )
+                report_at = start + REPORT_SECONDS
+            if transcribe_next(engine, read, usable_models):
+                durations.append(time.monotonic() - start)
+            elif not (usable_models and rereading.next(usable_models)):
                 when_idle()
-                if not wait_for_notification(engine, NEW_PICTURES, report_at - began, stopping):
+                if not wait_for_notification(engine, NEW_PICTURES, report_at - start, stopping):
                     wait = IDLE_SECONDS
-        except DatabaseUnavailable as silent:
-            structlog.get_logger().warning("transcribe.waits", error=str(silent))
+        except DatabaseUnavailable as error:
+            structlog.get_logger().warning("transcribe.waits", error=str(error))
             when_idle()
             wait = IDLE_SECONDS
     with suppress(DatabaseUnavailable):
-        _note(engine, _LEAVE, {})
+        _write_heartbeat(engine, _DELETE_HEARTBEAT, {})
 
 
 @contextmanager
 def announced(engine: Engine, name: str) -> Iterator[None]:
-    """Count as a running transcriber while one is prepared, so that open pages wait for words."""
+    """Send heartbeats while the OCR engine is being set up, so that open pages wait for text."""
     done = Event()
 
     def report() -> None:
         while not done.is_set():
             with suppress(DatabaseUnavailable):
-                _note(engine, _REPORT, {"engine": name, "seconds": 1})
+                _write_heartbeat(engine, _UPSERT_HEARTBEAT, {"engine": name, "seconds": 1})
             done.wait(REPORT_SECONDS)
 
     reporter = Thread(target=report, daemon=True)
@@ -173,54 +179,54 @@ def announced(engine: Engine, name: str) -> Iterator[None]:
 
 
 def transcribe_next(engine: Engine, read: AnyReader, models: Sequence[str] = ()) -> bool:
-    """Transcribe the most urgent picture that nobody has taken; return False if there is none.
+    """Transcribe the most urgent unreserved picture; return False if there is none.
 
-    `models` are those that `read` can use.
+    `models` names the OCR models that `read` can use.
     """
     with translated(), engine.begin() as connection:
-        taken = connection.execute(_TAKE).one_or_none()
-    if taken is not None:
-        _transcribe(engine, read, taken, models)
-    return taken is not None
+        picture = connection.execute(_RESERVE_NEXT_PICTURE).one_or_none()
+    if picture is not None:
+        _transcribe(engine, read, picture, models)
+    return picture is not None
 
 
 class Rereading:
-    """Goes through the kept pictures for those that a better reader or a new model may read."""
+    """Scans stored pictures in hash order, and redoes those that improved OCR may read better."""
 
     def __init__(self, engine: Engine, read: AnyReader, *, step: int = 1_000) -> None:
-        """Look at up to `step` ads at a time."""
+        """Scan up to `step` ads per call of `next`."""
         self._engine, self._read, self._step = engine, read, step
         self._models: Sequence[str] = ()
-        self._after: bytes | None = None
-        self._again_at = 0.0
+        self._cursor: bytes | None = None
+        self._rescan_at = 0.0
 
     def next(self, models: Sequence[str]) -> bool:
-        """Read at most one picture again; return False if all have been looked at lately."""
-        if models != self._models or (self._after is None and time.monotonic() >= self._again_at):
-            self._models, self._after = models, b""
-        if self._after is None:
+        """Transcribe at most one picture again; return False if the scan has recently finished."""
+        if models != self._models or (self._cursor is None and time.monotonic() >= self._rescan_at):
+            self._models, self._cursor = models, b""
+        if self._cursor is None:
             return False
-        values = {"models": list(models), "after": self._after, "step": self._step}
+        values = {"models": list(models), "after": self._cursor, "step": self._step}
         with translated(), self._engine.begin() as connection:
-            picture = connection.scalar(_LOOK, values)
+            picture = connection.scalar(_SCAN_FOR_OUTDATED, values)
             lock_picture(connection, picture)
-            taken = connection.execute(_TAKE_AGAIN, values | {"hash": picture}).one_or_none()
-            if taken is not None and taken.is_last_try:
-                connection.execute(_LAST_TRY, values | {"hash": picture})
-        self._after, self._again_at = picture, time.monotonic() + REREAD_SECONDS
-        if taken is not None:
-            _transcribe(self._engine, self._read, taken, models)
+            row = connection.execute(_RESERVE_OUTDATED, values | {"hash": picture}).one_or_none()
+            if row is not None and row.is_last_try:
+                connection.execute(_RECORD_LAST_TRY, values | {"hash": picture})
+        self._cursor, self._rescan_at = picture, time.monotonic() + REREAD_SECONDS
+        if row is not None:
+            _transcribe(self._engine, self._read, row, models)
         return picture is not None
 
 
 def read_sample(engine: Engine, read: Reader, count: int) -> list[Words | None]:
-    """Return what would be read in the newest pictures of text ads; store nothing."""
+    """Run OCR on the newest `count` pictures of text ads, without storing the results."""
     with translated(), engine.connect() as connection:
-        bodies = connection.scalars(_SAMPLE, {"count": count}).all()
+        bodies = connection.scalars(_SELECT_TEXT_AD_PICTURES, {"count": count}).all()
     return [read(body) for body in bodies]
 
 
-def _note(engine: Engine, statement: TextClause, values: dict[str, object]) -> None:
+def _write_heartbeat(engine: Engine, statement: TextClause, values: dict[str, object]) -> None:
     with translated(), engine.begin() as connection:
         refuse_if_outdated(connection)
         connection.execute(statement, {**values, "name": TRANSCRIBER})
@@ -228,8 +234,8 @@ def _note(engine: Engine, statement: TextClause, values: dict[str, object]) -> N
 
 def _transcribe(engine: Engine, read: AnyReader, picture: Row[Any], models: Sequence[str]) -> None:
     with translated(), engine.begin() as connection:
-        found = read_before(connection, picture.hash, models)
-    said = found or read(picture.body) or ""
-    transcript = said if isinstance(said, Transcript) else Transcript(said)
+        cached = read_before(connection, picture.hash, models)
+    result = cached or read(picture.body) or ""
+    transcript = result if isinstance(result, Transcript) else Transcript(result)
     with translated(), engine.begin() as connection:
         store_transcript(connection, picture.hash, transcript, models)

@@ -1,4 +1,9 @@
-"""What was read in a picture, and how it is stored with the ads that show the picture."""
+"""Store a picture's transcript (its OCR result) with every ad that shows the picture.
+
+`transcribe` is the caller, and identifies pictures by hash. In `ad_content`, `source` is 'script'
+for exact text that needs no OCR, 'picture' for a text ad's fields read by OCR, and otherwise NULL.
+A banner's loose words go in `picture_text`, and `earlier` lists an ad's previous texts.
+"""
 
 import json
 from collections.abc import Sequence
@@ -16,9 +21,9 @@ from ppcfetch.content.window import lock_advertisers
 from ppcfetch.text.folding import distance
 
 VERSION = 1
-"""Of the reader. Raise it when the reader improves, and all kept pictures are read again."""
+"""The version of the OCR code. Raise it after an improvement to redo all stored pictures."""
 MAX_MISREAD = 2
-"""Letters of a domain that may have been read wrong."""
+"""The largest edit distance from the expected domain that is treated as an OCR error."""
 
 IS_OUTDATED = f"""(
     source IS DISTINCT FROM 'script' AND NOT to_transcribe AND (
@@ -27,7 +32,7 @@ IS_OUTDATED = f"""(
             AND NOT tried_models @> CAST(:models AS text[])
     )
 )"""
-"""Whether a reader with these models may find more in the picture of a row of `ad_content`."""
+"""True for a row read by older OCR code, or without ad fields and not tried with all `:models`."""
 
 TRIED = f"""
 tried_version = {VERSION}, tried_models = ARRAY(
@@ -35,11 +40,14 @@ tried_version = {VERSION}, tried_models = ARRAY(
     UNION SELECT unnest(tried_models) WHERE tried_version = {VERSION} ORDER BY 1
 )
 """
-"""Records a try. Models add up, or transcribers with different ones would take turns for ever."""
+"""Records an OCR attempt.
 
-_KEY = "domain = :domain AND advertiser_id = :advertiser_id AND creative_id = :creative_id"
+The tried models accumulate, or processes with different models would redo each other's work for
+ever."""
 
-_READ_BEFORE = text(f"""
+_AD_KEY_SQL = "domain = :domain AND advertiser_id = :advertiser_id AND creative_id = :creative_id"
+
+_SELECT_TRANSCRIPT = text(f"""
 SELECT source, headline, description, display_url, business, sitelinks, picture_text,
     read_by, unread
 FROM ad_content
@@ -48,9 +56,9 @@ WHERE picture = :hash AND (source = 'picture' OR source IS NULL AND picture_text
 LIMIT 1
 """)  # noqa: S608 -- our own names
 
-_ADVERTISERS = text("SELECT DISTINCT advertiser_id FROM ad_content WHERE picture = :hash")
+_SELECT_ADVERTISERS = text("SELECT DISTINCT advertiser_id FROM ad_content WHERE picture = :hash")
 
-_ADS = text(f"""
+_LOCK_WAITING_ADS = text(f"""
 SELECT domain, advertiser_id, creative_id, earlier, landing_url, source, picture_text, read_by,
     read_at, ARRAY(
         SELECT domain FROM ad_content copy WHERE copy.creative_id = ad_content.creative_id
@@ -63,35 +71,40 @@ ORDER BY domain, advertiser_id, creative_id
 FOR UPDATE
 """)  # noqa: S608 -- our own names
 
-_STORE = text(f"""
+_STORE_TRANSCRIPT = text(f"""
 UPDATE ad_content SET source = :source, headline = :headline, description = :description,
     business = :business, display_url = :display_url, sitelinks = :sitelinks, wording = :wording,
     search = CAST(:search AS tsvector), earlier = :earlier, picture_text = :picture_text,
     to_transcribe = false, transcribe_at = NULL, named_domain = :named_domain,
     read_by = :read_by, unread = :unread, {TRIED}
-WHERE {_KEY}
+WHERE {_AD_KEY_SQL}
 """)  # noqa: S608 -- our own names
 
-_KEEP = text(f"UPDATE ad_content SET transcribe_at = NULL, {TRIED} WHERE {_KEY}")  # noqa: S608
+_RECORD_TRY = text(f"UPDATE ad_content SET transcribe_at = NULL, {TRIED} WHERE {_AD_KEY_SQL}")  # noqa: S608
 
 
 def corrected(address: str | None, domain: str) -> str | None:
-    """Return the address that an ad shows, with its domain if that was nearly read."""
+    """Fix small OCR errors in the domain of an ad's display URL.
+
+    For the domain `tarnside.example`, `tarnsicle.example/sale` becomes `tarnside.example/sale`.
+    """
     host, slash, path = (address or "").partition("/")
-    begin = "www." if host.startswith("www.") else ""
+    prefix = "www." if host.startswith("www.") else ""
     if distance(host.removeprefix("www."), domain) > MAX_MISREAD:
         return address
-    return f"{begin}{domain}{slash}{path}"
+    return f"{prefix}{domain}{slash}{path}"
 
 
 def lock_picture(connection: Connection, picture: bytes | None) -> None:
     """Lock the advertisers whose ads show a picture, as `lock_advertisers` does."""
-    lock_advertisers(connection, connection.scalars(_ADVERTISERS, {"hash": picture}))
+    lock_advertisers(connection, connection.scalars(_SELECT_ADVERTISERS, {"hash": picture}))
 
 
 def read_before(connection: Connection, picture: bytes, models: Sequence[str]) -> Transcript | None:
-    """Return what was read in this picture for another ad, unless these models may do better."""
-    ad = connection.execute(_READ_BEFORE, {"hash": picture, "models": list(models)}).one_or_none()
+    """Return the picture's stored transcript, unless it has none or `models` may do better."""
+    ad = connection.execute(
+        _SELECT_TRANSCRIPT, {"hash": picture, "models": list(models)}
+    ).one_or_none()
     if ad is None:
         return None
     links = tuple(ad.sitelinks)
@@ -102,48 +115,52 @@ def read_before(connection: Connection, picture: bytes, models: Sequence[str]) -
 def store_transcript(
     connection: Connection, picture: bytes, transcript: Transcript, models: Sequence[str]
 ) -> None:
-    """Store the words of a picture with every ad that waits for them or has outdated ones.
+    """Store a transcript with every ad that is waiting for it or has an outdated one.
 
-    Outdated words are replaced without a trace, since the ad never said them. They stay only if
-    nothing was found and the model that read them is not among `models`.
+    Outdated text is not added to the ad's history, since the ad itself has not changed. It stays
+    only if the new transcript is empty and the model that read it is not among `models`.
     """
-    tried = {"models": list(models)}
+    parameters = {"models": list(models)}
     lock_picture(connection, picture)
-    for ad in connection.execute(_ADS, {"hash": picture, **tried}).all():
+    for ad in connection.execute(_LOCK_WAITING_ADS, {"hash": picture, **parameters}).all():
         key = {name: getattr(ad, name) for name in ("domain", "advertiser_id", "creative_id")}
         if is_broken_text(transcript.found):
             give_back(connection, ad, picture)
         elif not transcript.found and ad.read_by and _model(ad) not in models:
-            connection.execute(_KEEP, key | tried)
+            connection.execute(_RECORD_TRY, key | parameters)
         else:
-            connection.execute(_STORE, _columns(ad, transcript) | key | tried)
+            connection.execute(
+                _STORE_TRANSCRIPT, _transcript_columns(ad, transcript) | key | parameters
+            )
 
 
-def _columns(ad: Row[Any], transcript: Transcript) -> dict[str, Any]:
-    found = transcript.found
-    words, loose = (found, None) if isinstance(found, Words) else (Words(), found)
+def _transcript_columns(ad: Row[Any], transcript: Transcript) -> dict[str, Any]:
+    result = transcript.found
+    words, banner = (result, None) if isinstance(result, Words) else (Words(), result)
     host = (words.display_url or "").partition("/")[0].removeprefix("www.")
+    # The ad may be listed under several domains; correct its URL towards the most similar.
     nearest = min(ad.targets, key=lambda target: distance(host, target))
     words = replace(words, display_url=corrected(words.display_url, nearest))
-    values = words_in(words, Source.PICTURE if loose is None else None) | {"picture_text": loose}
+    values = words_in(words, Source.PICTURE if banner is None else None) | {"picture_text": banner}
     earlier: list[Any] = ad.earlier
-    if earlier and _is_same(earlier[-1], values):
+    if earlier and _has_same_text(earlier[-1], values):
         earlier = earlier[:-1]  # only the picture has changed
     return {
         **values,
         **derived(values),
         "named_domain": domain_named_in({**values, "landing_url": ad.landing_url}),
         "earlier": json.dumps(earlier),
-        "read_by": f"{transcript.model}/{VERSION}" if found and transcript.model else None,
-        "unread": None if found else transcript.unread,
+        "read_by": f"{transcript.model}/{VERSION}" if result and transcript.model else None,
+        "unread": None if result else transcript.unread,
     }
 
 
 def _model(ad: Row[Any]) -> str | None:
+    """Return the model's name from a `read_by` value such as "Tesseract Latin/1"."""
     return str(ad.read_by).partition("/")[0] if ad.read_by else None
 
 
-def _is_same(before: dict[str, Any], now: dict[str, Any]) -> bool:
+def _has_same_text(before: dict[str, Any], now: dict[str, Any]) -> bool:
     if before.get("words_from") == Source.SCRIPT:
-        return False  # exact words are better evidence, and may have more
+        return False  # keep exact text in the history: it is more reliable and may be fuller
     return says_the_same(before, {**now, "description": now["description"] or now["picture_text"]})

@@ -1,11 +1,11 @@
-"""Which of a domain's ads are read, and in which order.
+"""Choose which of a domain's ads have their previews downloaded, and in which order.
 
-What somebody has opened is always read. The *window* is the most ads that are read unasked.
+A preview is the script or picture with an ad's text and appearance. Ads that a user has opened are
+always downloaded. The parameter `window` limits how many others are; up to a quarter of that limit
+is reserved for new ads. `Priority` gives the order, and `previews` does the downloads.
 
-The order is: opened ads; a screen of ads by advertisers who are new or not the owner, in turns, so
-that a large one cannot hide a small one; the most recently shown screen; the other active ads of
-those advertisers; and all other active ads, or the last month's if the domain has stopped
-advertising. Up to a quarter of the window is kept for new ads.
+"Other" advertisers are those that are new or are not the domain's owner. Their ads are taken
+round-robin, so that a large advertiser cannot crowd out a small one.
 """
 
 from collections import Counter
@@ -26,38 +26,41 @@ from ppcfetch.verdicts.accounts import read_records
 from ppcfetch.words import _
 
 FIRST_DELAY = timedelta(minutes=10)
-"""After the first failure of a preview; each further delay is six times as long."""
+"""The delay before a failed preview is first retried. Each further delay is six times as long."""
 MAX_TRIES = 5
-"""Then a preview is given up, until the archive names another one for the ad."""
+"""After this many failures a preview is abandoned, until the archive lists another for the ad."""
 UNANSWERED = _("The archive did not show its preview.")
-"""The problem that is never given up, and retried without waiting for the domain's next check."""
+"""This error is retried without limit, and without waiting for the next update of the domain."""
 FORBIDDEN = _("The archive refused to show its preview.")
-"""Status 403. It is retried in the same way."""
+"""The error for HTTP 403, which is retried like `UNANSWERED`."""
 SCREEN = 24
 """About as many ads as a page shows."""
 MAX_ADVERTISERS = 200
-"""Of a domain, the newest first, that are told apart from its owner."""
+"""How many of a domain's advertisers, newest first, are classified as owner or other."""
 MAX_SEARCHED = 20_000
-"""Ads of other advertisers that are looked through when they do not all fit into the window."""
+"""How many ads of other advertisers are scanned when the active ads exceed the preview limit."""
 
 AdKey = tuple[str, str]
 """The IDs of advertiser and creative."""
 
 
 class Priority(IntEnum):
-    """The order of work, within a domain and between domains."""
+    """The download order, within a domain and between domains. Lower values go first."""
 
     OPENED = 0
     FIRST_OF_OTHERS = 1
     """A screen of ads by advertisers who are new or not the owner."""
     FIRST_SCREEN = 2
+    """A screen of the most recently shown ads."""
     OTHERS = 3
+    """The remaining active ads of advertisers who are new or not the owner."""
     ACTIVE = 4
+    """All other active ads, or the final month's ads if the domain has stopped advertising."""
 
 
-# The archive signs the address of a script differently each time. What stays is the creative behind
-# it and its version.
-_ADDRESS = r"""
+# A stable key for a preview, normally its URL. The archive signs the URL of a script (kind 2)
+# differently each time, so a script is identified by its creative and version.
+_URL_KEY = r"""
 CASE preview_kind WHEN 2 THEN coalesce(
     substring(preview_url FROM '[?&](creativeId=[^&]*)')
         || coalesce(substring(preview_url FROM '&versionId=[^&]*'), ''),
@@ -65,7 +68,7 @@ CASE preview_kind WHEN 2 THEN coalesce(
 ) ELSE preview_url END
 """
 
-# The index keeps formats apart.
+# Each format is queried separately, because the index is ordered by format first.
 NEWEST = """
 SELECT found.* FROM unnest(CAST(:formats AS smallint[])) AS wanted (format)
 CROSS JOIN LATERAL (
@@ -74,10 +77,10 @@ CROSS JOIN LATERAL (
 ) found
 ORDER BY last_shown DESC NULLS LAST, advertiser_id, creative_id LIMIT :window
 """
-"""A domain's most recently shown ads, for a statement with the values of `window_of`."""
+"""Selects a domain's most recently shown ads. `window_of` supplies the parameters."""
 
-# From the domain's newest ad, so that it does not matter when we look; a day more for whole days.
-_ACTIVE_SINCE = f"""(
+# Measured from the domain's newest ad, not from today. The extra day allows for whole days.
+_ACTIVE_SINCE_SQL = f"""(
     SELECT least(max(last_shown), now()) - interval '{ACTIVE.days + 1} days'
     FROM domain_advertisers WHERE domain = :domain
 )"""  # noqa: S608 -- our own names
@@ -88,20 +91,21 @@ SELECT * FROM (
         ORDER BY last_shown DESC NULLS LAST, advertiser_id, creative_id
     ) AS place FROM ({NEWEST}) newest
 ) numbered
-WHERE place <= {SCREEN} OR last_shown > {_ACTIVE_SINCE}
+WHERE place <= {SCREEN} OR last_shown > {_ACTIVE_SINCE_SQL}
 """  # noqa: S608 -- our own names
-"""Those of `NEWEST` that are active or on the first screen."""
+"""Selects the ads of `NEWEST` that are active or on the first screen."""
 
-# Joins some ads with what became of their previews. Of an ad under several targets, the preview
-# that was seen last counts, or their checks would take turns in reading an old and a new one.
-_STATES = f"""
+# One row per ad of the subquery `{}`: its preview, the last download's outcome, and whether a
+# download is due. An ad listed under several domains or its advertiser uses the preview seen last;
+# otherwise their updates would alternate between an old and a new preview.
+_STATES_SQL = f"""
 WITH chosen AS MATERIALIZED ({{}})
 SELECT chosen.advertiser_id, chosen.creative_id, format, seen.preview_kind, seen.preview_width,
     seen.preview_height, address, held.problem, held.is_pruned, held.retry_at, is_due,
     CASE WHEN is_due THEN seen.preview_url END AS preview_url
 FROM chosen
 CROSS JOIN LATERAL (
-    SELECT preview_kind, preview_url, preview_width, preview_height, {_ADDRESS} AS address FROM ads
+    SELECT preview_kind, preview_url, preview_width, preview_height, {_URL_KEY} AS address FROM ads
     WHERE advertiser_id = chosen.advertiser_id AND creative_id = chosen.creative_id
     ORDER BY preview_kind = 0, last_fetch_id DESC LIMIT 1
 ) seen
@@ -126,31 +130,33 @@ ORDER BY held.asked_at DESC NULLS LAST, last_shown DESC NULLS LAST, chosen.adver
     chosen.creative_id
 """  # noqa: S608 -- our own names
 
-_RETRIES = {"first_delay": FIRST_DELAY, "unanswered": UNANSWERED, "forbidden": FORBIDDEN}
+_RETRY_PARAMETERS = {"first_delay": FIRST_DELAY, "unanswered": UNANSWERED, "forbidden": FORBIDDEN}
 
-_ONE_BY_ONE = """
+_JOIN_ADS_SQL = """
 CROSS JOIN LATERAL (
     SELECT * FROM ads WHERE domain = :domain AND advertiser_id = named.advertiser_id
         AND creative_id = named.creative_id
     OFFSET 0
 ) found
 """
-_KEYS = """
+_AD_KEYS_SQL = """
 unnest(CAST(:advertisers AS text[]), CAST(:creatives AS text[]))
     AS named (advertiser_id, creative_id)
 """
 
-_CURRENT = text(_STATES.format(CURRENT))
-_NEWEST = text(_STATES.format(NEWEST))
-_NAMED = text(_STATES.format(f"SELECT found.* FROM {_KEYS} {_ONE_BY_ONE}"))  # noqa: S608 -- our own names
-_OPENED = text(
-    _STATES.format(f"""
-SELECT found.* FROM ad_content named {_ONE_BY_ONE}
+_SELECT_ACTIVE = text(_STATES_SQL.format(CURRENT))
+_SELECT_NEWEST = text(_STATES_SQL.format(NEWEST))
+_SELECT_BY_KEYS = text(_STATES_SQL.format(f"SELECT found.* FROM {_AD_KEYS_SQL} {_JOIN_ADS_SQL}"))  # noqa: S608 -- our own names
+_SELECT_OPENED = text(
+    _STATES_SQL.format(f"""
+SELECT found.* FROM ad_content named {_JOIN_ADS_SQL}
 WHERE named.domain = :domain AND named.asked_at IS NOT NULL
 """)  # noqa: S608 -- our own names
 )
-_OF_OTHERS = text(
-    _STATES.format(f"""
+# The active ads of the advertisers `:others`, chosen round-robin. If there are too many ads to
+# scan, the largest advertisers are left out.
+_SELECT_OTHERS_ADS = text(
+    _STATES_SQL.format(f"""
 SELECT found.* FROM (
     SELECT advertiser_id, sum(ads) OVER (ORDER BY ads, advertiser_id) AS searched
     FROM domain_advertisers
@@ -159,15 +165,15 @@ SELECT found.* FROM (
 CROSS JOIN LATERAL (
     SELECT *, row_number() OVER (ORDER BY last_shown DESC, creative_id) AS place FROM ads
     WHERE domain = :domain AND advertiser_id = others.advertiser_id
-        AND last_shown > {_ACTIVE_SINCE}
+        AND last_shown > {_ACTIVE_SINCE_SQL}
 ) found
 WHERE searched <= {MAX_SEARCHED}
 ORDER BY place, found.advertiser_id LIMIT :window
 """)  # noqa: S608 -- our own names
 )
 
-_STARTED = text(
-    _STATES.format(f"""
+_SELECT_NEW_ADS = text(
+    _STATES_SQL.format(f"""
 SELECT found.* FROM unnest(CAST(:formats AS smallint[])) AS wanted (format)
 CROSS JOIN LATERAL (
     SELECT * FROM ads
@@ -179,23 +185,23 @@ ORDER BY first_shown DESC, advertiser_id, creative_id LIMIT :window / 4
 """)  # noqa: S608 -- our own names
 )
 
-_ADVERTISERS = text(f"""
+_SELECT_ACTIVE_ADVERTISERS = text(f"""
 SELECT held.advertiser_id, held.ads, held.advertiser_id IN (
     SELECT advertiser_id FROM events
     WHERE domain = :domain AND kind = '{Kind.ADVERTISER_ACTIVE}'
         AND day > {archive_day_sql("now()")} - {RECENT.days}
 ) AS is_new
 FROM domain_advertisers held
-WHERE domain = :domain AND held.last_shown > {_ACTIVE_SINCE}
+WHERE domain = :domain AND held.last_shown > {_ACTIVE_SINCE_SQL}
 ORDER BY held.first_shown DESC NULLS LAST, held.advertiser_id LIMIT {MAX_ADVERTISERS}
 """)  # noqa: S608 -- our own names
 
-_LOCK = text("SELECT lock_content(CAST(:advertisers AS text[]), true)")
+_LOCK_ADVERTISERS = text("SELECT lock_content(CAST(:advertisers AS text[]), true)")
 
 
 _MARK_OPENED = text(f"""
 INSERT INTO ad_content (domain, advertiser_id, creative_id, asked_at)
-SELECT :domain, advertiser_id, creative_id, now() FROM {_KEYS}
+SELECT :domain, advertiser_id, creative_id, now() FROM {_AD_KEYS_SQL}
 ORDER BY advertiser_id, creative_id
 ON CONFLICT (domain, advertiser_id, creative_id) DO UPDATE SET asked_at = now()
 """)  # noqa: S608 -- our own names
@@ -220,132 +226,139 @@ class DueAd:
     format: AdFormat
     preview: Preview
     address: str | None
-    """What stays the same in the address of the preview as long as it shows the same."""
+    """A key that changes only with the preview's content: its URL, or a script's ID and version."""
     priority: Priority = Priority.ACTIVE
     was_forbidden: bool = False
 
     @property
     def key(self) -> AdKey:
-        """Its IDs."""
+        """The IDs of advertiser and creative."""
         return self.advertiser_id, self.creative_id
 
 
 @dataclass(frozen=True, slots=True)
 class Plan:
-    """What is left to read of a domain."""
+    """The previews of a domain that remain to be downloaded."""
 
     due: Sequence[DueAd]
-    """The most urgent first."""
+    """The ads to download now, most urgent first."""
     retry_at: datetime | None
-    """When the next preview is due again for which the archive gave no response."""
+    """The earliest future retry of a preview that got no response or was refused."""
 
 
 def plan_reading(connection: Connection, domain: str, window: int) -> Plan:
     """Return the ads whose previews were not read, have changed or are due for another try."""
-    values = {**window_of(domain, window), **_RETRIES}
-    rows = {_key(row): row for row in connection.execute(_CURRENT, values)} if window else {}
+    values = {**window_of(domain, window), **_RETRY_PARAMETERS}
+    rows = {_key(row): row for row in connection.execute(_SELECT_ACTIVE, values)} if window else {}
     is_full = 0 < window == len(rows)
-    # Advertisers only decide the order, and most checks leave nothing to put in order.
+    # Advertisers only affect the order, so skip their query if there is nothing to order.
     needs_order = is_full or any(row.is_due for row in rows.values())
     others = _other_advertisers(connection, domain) if needs_order else ()
     if is_full:
-        # New ads say what is new, and need not be among those that were shown last.
-        started = {_key(row): row for row in connection.execute(_STARTED, values)}
-        rows = dict(list(rows.items())[:SCREEN]) | started | rows
+        # New ads reveal what has changed, but may not be among the most recently shown.
+        new_ads = {_key(row): row for row in connection.execute(_SELECT_NEW_ADS, values)}
+        rows = dict(list(rows.items())[:SCREEN]) | new_ads | rows
     if others and is_full:
-        found = connection.execute(_OF_OTHERS, {**values, "others": others})
-        rows |= {_key(row): row for row in found}
-    unasked = _ranked(list(rows), others)[:window]
-    due = {_key(row): _due(row, Priority.OPENED) for row in connection.execute(_OPENED, values)}
-    retries = []
-    for key, priority in unasked:
+        others_ads = connection.execute(_SELECT_OTHERS_ADS, {**values, "others": others})
+        rows |= {_key(row): row for row in others_ads}
+    automatic_ads = _prioritise(list(rows), others)[:window]
+    due = {
+        _key(row): _due_ad(row, Priority.OPENED)
+        for row in connection.execute(_SELECT_OPENED, values)
+    }
+    retry_times = []
+    for key, priority in automatic_ads:
         row = rows[key]
         if row.is_due:
-            due.setdefault(key, _due(row, priority))
+            due.setdefault(key, _due_ad(row, priority))
         elif row.retry_at and row.problem in {UNANSWERED, FORBIDDEN}:
-            retries.append(row.retry_at)
-    return Plan(list(due.values()), min(retries, default=None))
+            retry_times.append(row.retry_at)
+    return Plan(list(due.values()), min(retry_times, default=None))
 
 
 def due_ads(
     connection: Connection, domain: str, window: int, count: int | None = None
 ) -> Sequence[DueAd]:
-    """Return the first ads of the domain's plan."""
+    """Return up to `count` ads whose previews are due, most urgent first."""
     return plan_reading(connection, domain, window).due[:count]
 
 
 def unread_among(connection: Connection, domain: str, ads: Collection[AdKey]) -> Sequence[AdKey]:
-    """Return those of these ads whose preview is due, or whose picture was deleted."""
-    rows = connection.execute(_NAMED, {**_named(domain, ads), **_RETRIES})
+    """Filter `ads` to those whose preview is due, or whose picture was deleted."""
+    rows = connection.execute(
+        _SELECT_BY_KEYS, {**_key_parameters(domain, ads), **_RETRY_PARAMETERS}
+    )
     return [_key(row) for row in rows if row.is_due or row.is_pruned]
 
 
 def due_among(connection: Connection, domain: str, ads: Collection[AdKey]) -> Sequence[AdKey]:
-    """Return those of these ads whose preview is due."""
-    rows = connection.execute(_NAMED, {**_named(domain, ads), **_RETRIES})
+    """Filter `ads` to those whose preview is due."""
+    rows = connection.execute(
+        _SELECT_BY_KEYS, {**_key_parameters(domain, ads), **_RETRY_PARAMETERS}
+    )
     return [_key(row) for row in rows if row.is_due]
 
 
 def lock_advertisers(connection: Connection, advertisers: Iterable[str]) -> None:
-    """Wait for others who store these advertisers' ads or what they say, under any target.
+    """Lock these advertisers' ads and ad content against other writers, across all domains.
 
     A write to `ad_content` takes this lock anyway, but too late to rule out a deadlock.
     """
-    connection.execute(_LOCK, {"advertisers": list(set(advertisers))})
+    connection.execute(_LOCK_ADVERTISERS, {"advertisers": list(set(advertisers))})
 
 
 def mark_opened(connection: Connection, domain: str, ads: Collection[AdKey]) -> None:
     """Put the previews of these ads first, however old they are."""
     lock_advertisers(connection, (advertiser for advertiser, _creative in ads))
-    connection.execute(_MARK_OPENED, _named(domain, ads))
+    connection.execute(_MARK_OPENED, _key_parameters(domain, ads))
 
 
 def transcribe_first(connection: Connection, domain: str, ads: Collection[AdKey]) -> None:
-    """Put the pictures of these ads first that wait for the transcriber."""
-    connection.execute(_TRANSCRIBE_FIRST, _named(domain, ads))
+    """Move these ads' pictures to the front of the OCR queue, if they are waiting in it."""
+    connection.execute(_TRANSCRIBE_FIRST, _key_parameters(domain, ads))
 
 
 def want_pictures_again(connection: Connection, domain: str) -> None:
-    """Have the pictures of the first screen read again that were deleted to make room."""
-    rows = connection.execute(_NEWEST, {**window_of(domain, SCREEN), **_RETRIES})
+    """Request again the first screen's pictures that were deleted to free space."""
+    rows = connection.execute(_SELECT_NEWEST, {**window_of(domain, SCREEN), **_RETRY_PARAMETERS})
     mark_opened(connection, domain, [_key(row) for row in rows if row.is_pruned])
 
 
 def window_of(domain: str, window: int) -> dict[str, object]:
-    """Return the values that `NEWEST` needs."""
+    """Return the SQL parameters for `NEWEST` and `CURRENT`."""
     return {"domain": domain, "window": window, "formats": sorted(FORMATS)}
 
 
 def _other_advertisers(connection: Connection, domain: str) -> Sequence[str]:
     """Return the active advertisers who are new or not the owner, the newest first.
 
-    If the evidence shows no own account, the largest is taken for its owner. Verdicts do not count:
-    nobody should be able to put an advertiser's ads last.
+    If no advertiser is proven to be the owner, the largest is assumed to be. How users have
+    classified advertisers is ignored: nobody should be able to put an advertiser's ads last.
     """
-    rows = connection.execute(_ADVERTISERS, {"domain": domain}).all()
+    rows = connection.execute(_SELECT_ACTIVE_ADVERTISERS, {"domain": domain}).all()
     records = read_records(connection, [(domain, row.advertiser_id) for row in rows])
     owners = [row for row in rows if records[domain, row.advertiser_id].proof]
     owners = owners or sorted(rows, key=lambda row: row.ads)[-1:]
     return [row.advertiser_id for row in rows if row.is_new or row not in owners]
 
 
-def _ranked(newest: Sequence[AdKey], others: Sequence[str]) -> Sequence[tuple[AdKey, Priority]]:
-    """Return ads in the order of work. Other advertisers take turns, so that none hides another."""
-    places = {advertiser: place for place, advertiser in enumerate(others)}
+def _prioritise(newest: Sequence[AdKey], others: Sequence[str]) -> Sequence[tuple[AdKey, Priority]]:
+    """Return ads with their priorities in download order, interleaving other advertisers."""
+    rank_by_advertiser = {advertiser: rank for rank, advertiser in enumerate(others)}
     counts: Counter[str] = Counter()
-    turns = {}
+    sort_keys = {}
     for advertiser, creative in newest:
-        if advertiser in places:
+        if advertiser in rank_by_advertiser:
             counts[advertiser] += 1
-            turns[advertiser, creative] = (counts[advertiser], places[advertiser])
-    theirs = sorted(turns, key=turns.__getitem__)
-    # Words are compared only once all active ads are read, so a small rest must not wait long.
+            sort_keys[advertiser, creative] = (counts[advertiser], rank_by_advertiser[advertiser])
+    others_ads = sorted(sort_keys, key=sort_keys.__getitem__)
+    # Ad texts are compared only once all active ads are read, so do not leave a few for later.
     first_screen = newest if len(newest) <= SCREEN + SCREEN // 2 else newest[:SCREEN]
     ranked: dict[AdKey, Priority] = {}
     for priority, keys in (
-        (Priority.FIRST_OF_OTHERS, theirs[:SCREEN]),
+        (Priority.FIRST_OF_OTHERS, others_ads[:SCREEN]),
         (Priority.FIRST_SCREEN, first_screen),
-        (Priority.OTHERS, theirs),
+        (Priority.OTHERS, others_ads),
         (Priority.ACTIVE, newest),
     ):
         for key in keys:
@@ -353,7 +366,7 @@ def _ranked(newest: Sequence[AdKey], others: Sequence[str]) -> Sequence[tuple[Ad
     return list(ranked.items())
 
 
-def _named(domain: str, ads: Collection[AdKey]) -> dict[str, object]:
+def _key_parameters(domain: str, ads: Collection[AdKey]) -> dict[str, object]:
     return {
         "domain": domain,
         "advertisers": [ad[0] for ad in ads],
@@ -365,7 +378,7 @@ def _key(row: Row[Any]) -> AdKey:
     return row.advertiser_id, row.creative_id
 
 
-def _due(row: Row[Any], priority: Priority) -> DueAd:
+def _due_ad(row: Row[Any], priority: Priority) -> DueAd:
     kind = PREVIEWS[row.preview_kind]
     return DueAd(
         row.advertiser_id,

@@ -1,4 +1,4 @@
-"""Domain names as people type, paste and list them.
+"""Parse the domain names that users type, paste and upload.
 
 Start at `domain_name`. `domain_list` reads whole files.
 """

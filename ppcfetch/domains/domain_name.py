@@ -1,7 +1,8 @@
-"""Domain names: the key of everything that is looked up.
+"""Parse and validate domain names, the keys under which ads are looked up and stored.
 
-Forms, addresses, commands and imports all read them here. The list of public suffixes is part of
-the installed package publicsuffixlist, so the network is never asked.
+Forms, URLs, commands and imports all use `DomainName.parse`, which reduces
+`https://www.Shop.example/sale` to `shop.example`. The public suffix list comes with the package
+publicsuffixlist, so no network access is needed.
 """
 
 import ipaddress
@@ -18,31 +19,31 @@ from ppcfetch.errors import InvalidDomain
 from ppcfetch.words import _, number
 
 MAX_LENGTH = 1024
-"""Longer input is refused unread."""
+"""Longer input is rejected without being parsed."""
 RESERVED_ENDINGS = (".example", ".test", ".invalid", ".localhost")
-"""For examples and tests (RFC 2606)."""
+"""Top-level domains reserved for examples and tests (RFC 2606)."""
 
-_AROUND = "\ufeff\u200b\u200e\u200f\u2060 \t\r\n\"'`<>“”„«»‘’"  # noqa: RUF001 - quotes on purpose
-"""What programs and people put around a pasted link."""
-_BEFORE = re.compile(r"\A(?:view-source:|\*\.)", re.IGNORECASE)
-_HTTP = re.compile(r"(?:https?:)?[/\\]{2,}|https?:[/\\]?", re.IGNORECASE)
-_SCHEME = re.compile(r"([a-z][a-z0-9+.-]*):", re.IGNORECASE)
-_NUMBER = re.compile(r"[0-9]+|0x[0-9a-f]*")
-_PORT_DIGITS = 5
-_CONTROL = re.compile(r"[\x00-\x1f\x7f-\x9f]")
+_STRIP_CHARS = "\ufeff\u200b\u200e\u200f\u2060 \t\r\n\"'`<>“”„«»‘’"  # noqa: RUF001 - quotes on purpose
+"""Invisible characters, spaces and quotes that often surround a pasted link."""
+_PREFIX_PATTERN = re.compile(r"\A(?:view-source:|\*\.)", re.IGNORECASE)
+_HTTP_PATTERN = re.compile(r"(?:https?:)?[/\\]{2,}|https?:[/\\]?", re.IGNORECASE)
+_SCHEME_PATTERN = re.compile(r"([a-z][a-z0-9+.-]*):", re.IGNORECASE)
+_NUMBER_PATTERN = re.compile(r"[0-9]+|0x[0-9a-f]*")
+_MAX_PORT_DIGITS = 5
+_CONTROL_PATTERN = re.compile(r"[\x00-\x1f\x7f-\x9f]")
 _MAX_NAME_LENGTH = 253
 _MAX_LABEL_LENGTH = 63
 _LABEL = r"(?!..--)[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?"
-_PLAIN = re.compile(rf"{_LABEL}(?:\.{_LABEL})*")
-"""Letters, digits and single hyphens: such a name is its own A-label."""
+_ASCII_NAME_PATTERN = re.compile(rf"{_LABEL}(?:\.{_LABEL})*")
+"""A name of letters, digits and hyphens that needs no IDNA encoding."""
 
 
 @dataclass(frozen=True, slots=True)
 class DomainName:
-    """A registrable domain as an A-label, such as ``xn--bcher-kva.example``.
+    """A registrable domain in ASCII (IDNA A-label) form, such as ``xn--bcher-kva.example``.
 
-    Use `parse`, unless the name comes from our own database. There it may also be the ID of an
-    advertiser that was checked as a whole: see `ppcfetch.domains.targets`.
+    Use `parse`, unless the name comes from our own database. A stored name may also be an
+    advertiser's ID, which represents all ads of that advertiser: see `ppcfetch.domains.targets`.
     """
 
     name: str
@@ -55,26 +56,26 @@ class DomainName:
         Raises: InvalidDomain, which says in one sentence what is wrong.
         """
         if len(text) > MAX_LENGTH:
-            sentence = _("That is too long for a domain: at most {} characters.")
-            raise InvalidDomain(sentence.format(number(MAX_LENGTH)))
-        return cls(_registrable(_ascii(_host(text))))
+            message = _("That is too long for a domain: at most {} characters.")
+            raise InvalidDomain(message.format(number(MAX_LENGTH)))
+        return cls(_registrable(_to_ascii(_extract_host(text))))
 
     @property
     def advertiser_id(self) -> str | None:
-        """The advertiser that stands in place of a domain; None for a domain."""
+        """The advertiser ID, if `name` holds one instead of a domain; otherwise None."""
         return self.name if self.name.startswith("AR") else None
 
     @property
     def unicode(self) -> str:
-        """The name as people write it, or the A-label if that could deceive."""
+        """The Unicode form, or the ASCII form if the name could imitate another domain."""
         if "xn--" not in self.name:
             return self.name
         labels = idna.decode(self.name, display=True).split(".")
-        return ".".join(labels) if all(map(_is_honest, labels)) else self.name
+        return ".".join(labels) if all(map(_is_safe_to_display, labels)) else self.name
 
     @property
     def title(self) -> str | None:
-        """The name as people write it, if it differs: what searches look for."""
+        """The Unicode form if it differs from `name`, otherwise None. Used for searching."""
         return None if self.unicode == self.name else self.unicode
 
     @property
@@ -93,40 +94,40 @@ def subdomain_in(text: str) -> str | None:
 
     ``www.shop.example`` is only another name for the whole site. Raises: InvalidDomain.
     """
-    host = _ascii(_host(text))
+    host = _to_ascii(_extract_host(text))
     domain = _registrable(host)
     return None if host in {domain, f"www.{domain}"} else host
 
 
-def _host(text: str) -> str:
+def _extract_host(text: str) -> str:
     """Return the host in a name or a link."""
-    text = unwrapped(_BEFORE.sub("", text.strip().strip(_AROUND).strip()))
+    text = unwrapped(_PREFIX_PATTERN.sub("", text.strip().strip(_STRIP_CHARS).strip()))
     if not text:
         raise InvalidDomain(_("Type a domain, such as example.com."))
-    if _CONTROL.search(text):
+    if _CONTROL_PATTERN.search(text):
         raise InvalidDomain(_("A domain cannot contain control characters."))
-    link = _HTTP.match(text)
-    rest = text[link.end() :] if link else text
-    if not link and (scheme := _SCHEME.match(text)) and text.startswith("//", scheme.end()):
-        raise _other_scheme(scheme[1])
-    authority = re.split(r"[/\\?#]", rest, maxsplit=1)[0]
+    link = _HTTP_PATTERN.match(text)
+    after_scheme = text[link.end() :] if link else text
+    if not link and (scheme := _SCHEME_PATTERN.match(text)) and text.startswith("//", scheme.end()):
+        raise _scheme_error(scheme[1])
+    authority = re.split(r"[/\\?#]", after_scheme, maxsplit=1)[0]
     _user, at, server = authority.rpartition("@")
     if at and not link:
-        raise _mail(server)
+        raise _email_error(server)
     return _without_port(server)
 
 
 def _without_port(server: str) -> str:
-    bare = server.partition("]")[0].removeprefix("[")
-    if _is_ipv6(bare):
-        raise _ip_address(bare)
+    unbracketed = server.partition("]")[0].removeprefix("[")
+    if _is_ipv6(unbracketed):
+        raise _ip_address_error(unbracketed)
     host, colon, port = server.rpartition(":")
     if not colon:
         return server
-    if port and not (port.isascii() and port.isdigit() and len(port) <= _PORT_DIGITS):
-        if "." not in host and _SCHEME.fullmatch(f"{host}:"):
-            raise _other_scheme(host)
-        raise InvalidDomain(_("“{}” is not a port number.").format(_shown(port)))
+    if port and not (port.isascii() and port.isdigit() and len(port) <= _MAX_PORT_DIGITS):
+        if "." not in host and _SCHEME_PATTERN.fullmatch(f"{host}:"):
+            raise _scheme_error(host)
+        raise InvalidDomain(_("“{}” is not a port number.").format(_excerpt(port)))
     return host
 
 
@@ -137,51 +138,51 @@ def _is_ipv6(text: str) -> bool:
         return False
 
 
-def _ascii(host: str) -> str:
+def _to_ascii(host: str) -> str:
     """Return the host in A-labels, without a dot at its end."""
     if not host:
         raise InvalidDomain(_("There is no domain in this address."))
     try:
-        name = _encoded(host)
+        name = _idna_encode(host)
     except UnicodeError as exc:  # all errors of idna are of this kind
-        raise InvalidDomain(_flaw(host)) from exc
-    if _NUMBER.fullmatch(name.rpartition(".")[2]):
-        raise _ip_address(name)
+        raise InvalidDomain(_describe_invalid_host(host)) from exc
+    if _NUMBER_PATTERN.fullmatch(name.rpartition(".")[2]):
+        raise _ip_address_error(name)
     return name
 
 
-def _flaw(host: str) -> str:
-    """Return a sentence that names the wrong part of a host."""
-    name = _shown(host)
+def _describe_invalid_host(host: str) -> str:
+    """Return an error message that names the invalid part of a host."""
+    name = _excerpt(host)
     for label in host.split("."):
-        part = _shown(label)[:30]
+        part = _excerpt(label)[:30]
         if not label:
             return _("“{}” is not a valid domain name: one of its parts is empty.").format(name)
         if len(label) > _MAX_LABEL_LENGTH:
-            sentence = _("“{}…” is not a valid domain name: at most {} characters between dots.")
-            return sentence.format(part, _MAX_LABEL_LENGTH)
+            message = _("“{}…” is not a valid domain name: at most {} characters between dots.")
+            return message.format(part, _MAX_LABEL_LENGTH)
         if "-" in (label[0], label[-1]):
-            sentence = _("“{}” is not a valid domain name: “{}” begins or ends with a hyphen.")
-            return sentence.format(name, part)
+            message = _("“{}” is not a valid domain name: “{}” begins or ends with a hyphen.")
+            return message.format(name, part)
         if not all(
             char.isalnum() or char == "-" or unicodedata.category(char)[0] == "M" for char in label
         ):
-            sentence = _(
+            message = _(
                 "“{}” is not a valid domain name: “{}” may have only letters, digits and hyphens."
             )
-            return sentence.format(name, part)
+            return message.format(name, part)
     return _("“{}” is not a valid domain name.").format(name)
 
 
-def _encoded(host: str) -> str:
+def _idna_encode(host: str) -> str:
     # Nearly all lines of a long list are plain names, and idna would take most of the time.
-    plain = host.lower() if host.isascii() else ""
-    if len(plain) <= _MAX_NAME_LENGTH and _PLAIN.fullmatch(plain):
-        return plain
+    ascii_host = host.lower() if host.isascii() else ""
+    if len(ascii_host) <= _MAX_NAME_LENGTH and _ASCII_NAME_PATTERN.fullmatch(ascii_host):
+        return ascii_host
     labels = unicodedata.normalize("NFKC", host).replace("\u3002", ".").split(".")
-    named = max((at for at, label in enumerate(labels, 1) if "_" in label), default=0)
-    if named and _suffixes().privatesuffix(".".join(labels[named:])):
-        labels = labels[named:]  # _dmarc and its like are names of records, not of sites
+    prefix_length = max((n for n, label in enumerate(labels, 1) if "_" in label), default=0)
+    if prefix_length and _suffixes().privatesuffix(".".join(labels[prefix_length:])):
+        labels = labels[prefix_length:]  # drop DNS record prefixes such as _dmarc
     if max(map(len, labels)) > _MAX_LABEL_LENGTH:
         raise UnicodeError("idna takes long to refuse a long label")
     return idna.encode(".".join(labels), uts46=True).decode("ascii").removesuffix(".")
@@ -189,16 +190,16 @@ def _encoded(host: str) -> str:
 
 def _registrable(name: str) -> str:
     """Return the part of a host that someone registered."""
-    found = _suffixes().privatesuffix(name)
-    if found is not None:
-        return found
+    domain = _suffixes().privatesuffix(name)
+    if domain is not None:
+        return domain
     if _icann_suffixes().privatesuffix(name) is not None:
         return name  # a private suffix is a site as well: github.io
     if "." not in name and _suffixes().publicsuffix(name, accept_unknown=False) is None:
-        sentence = _("“{}” is a single word: a domain has an ending like .com.")
+        message = _("“{}” is a single word: a domain has an ending like .com.")
     else:
-        sentence = _("“{}” is an ending, not a domain.")
-    raise InvalidDomain(sentence.format(_shown(name)))
+        message = _("“{}” is an ending, not a domain.")
+    raise InvalidDomain(message.format(_excerpt(name)))
 
 
 @cache
@@ -211,33 +212,33 @@ def _icann_suffixes() -> PublicSuffixList:
     return PublicSuffixList(only_icann=True)
 
 
-def _other_scheme(scheme: str) -> InvalidDomain:
-    sentence = _("Only http and https links can be looked up, not “{}:”.")
-    return InvalidDomain(sentence.format(_shown(scheme)))
+def _scheme_error(scheme: str) -> InvalidDomain:
+    message = _("Only http and https links can be looked up, not “{}:”.")
+    return InvalidDomain(message.format(_excerpt(scheme)))
 
 
-def _ip_address(host: str) -> InvalidDomain:
-    return InvalidDomain(_("“{}” is an IP address, not a domain.").format(_shown(host)))
+def _ip_address_error(host: str) -> InvalidDomain:
+    return InvalidDomain(_("“{}” is an IP address, not a domain.").format(_excerpt(host)))
 
 
-def _mail(server: str) -> InvalidDomain:
+def _email_error(server: str) -> InvalidDomain:
     try:
-        meant = DomainName.parse(server)
+        suggestion = DomainName.parse(server)
     except InvalidDomain:
         return InvalidDomain(_("That is an e-mail address, not a domain."))
-    sentence = _("That is an e-mail address, not a domain: did you mean {}?")
-    return InvalidDomain(sentence.format(meant))
+    message = _("That is an e-mail address, not a domain: did you mean {}?")
+    return InvalidDomain(message.format(suggestion))
 
 
-def _shown(text: str) -> str:
-    """Return a short, printable form of the text for a sentence."""
-    short = text if len(text) <= 60 else text[:57] + "…"  # noqa: PLR2004 - a sentence, not a rule
+def _excerpt(text: str) -> str:
+    """Return a short, printable form of user input for an error message."""
+    short = text if len(text) <= 60 else text[:57] + "…"  # noqa: PLR2004 - only for display
     return "".join(char if char.isprintable() else "?" for char in short)
 
 
-_COMMON = frozenset({"DIGIT", "HYPHEN-MINUS", "MIDDLE", "COMBINING"})
+_SCRIPT_NEUTRAL = frozenset({"DIGIT", "HYPHEN-MINUS", "MIDDLE", "COMBINING"})
 
-_WRITING = {
+_SCRIPT_GROUPS = {
     "CJK": "EAST",
     "IDEOGRAPHIC": "EAST",
     "HIRAGANA": "EAST",
@@ -246,7 +247,7 @@ _WRITING = {
 }
 """Scripts that Japanese mixes, by the first word of a character's Unicode name."""
 
-_LIKE_LATIN = frozenset(
+_LATIN_LOOKALIKES = frozenset(
     # Cyrillic, then Greek, then Armenian letters that most fonts draw as Latin ones.
     "\u0430\u0431\u0432\u0433\u0435\u043a\u043c\u043d\u043e\u043f\u0440\u0441\u0442\u0443\u0445"
     "\u044a\u044c\u0455\u0456\u0458\u0461\u0475\u04bb\u04bd\u04cf\u0501\u051b\u051d"
@@ -255,16 +256,16 @@ _LIKE_LATIN = frozenset(
 )
 
 
-def _is_honest(label: str) -> bool:
+def _is_safe_to_display(label: str) -> bool:
     """Return whether a label has one script and cannot be mistaken for a Latin one.
 
     Digits, hyphens and combining marks belong to every script.
     """
-    scripts = {_script(char) for char in label} - _COMMON
+    scripts = {_script(char) for char in label} - _SCRIPT_NEUTRAL
     letters = {char for char in label if char.isalpha()}
-    return len(scripts) <= 1 and not (letters and letters <= _LIKE_LATIN)
+    return len(scripts) <= 1 and not (letters and letters <= _LATIN_LOOKALIKES)
 
 
 def _script(char: str) -> str:
     word = unicodedata.name(char, "UNNAMED").split(" ", 1)[0]
-    return _WRITING.get(word, word)
+    return _SCRIPT_GROUPS.get(word, word)

@@ -1,4 +1,9 @@
-"""Links that stand for other links: mail filters, search results and social networks make them."""
+"""Extract the destination from redirect links of mail filters, search engines and social sites.
+
+For example, `https://www.google.com/url?q=https://shop.example` becomes `https://shop.example`.
+`DomainName.parse` uses this so that a pasted link gives the advertiser's domain, not the wrapper's.
+Links are only decoded, never requested.
+"""
 
 import re
 from base64 import urlsafe_b64decode
@@ -9,7 +14,7 @@ from ppcfetch.errors import InvalidDomain
 from ppcfetch.words import _
 
 MAX_DEPTH = 5
-"""A forwarded mail is wrapped again by each filter."""
+"""How many nested wrappers are removed: each mail filter wraps a forwarded link again."""
 
 _SUBDOMAINS = r"(?:[a-z0-9-]{1,63}\.){0,4}"
 _GOOGLE = r"google\.(?:com?\.)?[a-z]{2,3}"
@@ -28,52 +33,54 @@ _FIREEYE = r"protect\d?\.fireeye\.com/(?:v1/)?url"
 _ARCHIVE = r"adstransparency\.google\.com/"
 
 
-def _link(pattern: str) -> re.Pattern[str]:
+def _compile_link(pattern: str) -> re.Pattern[str]:
     return re.compile(rf"(?:https?://)?{_SUBDOMAINS}(?:{pattern})", re.IGNORECASE)
 
 
-def _query(place: str, parameter: str) -> str:
-    return rf"{place}[^?#]*\?(?:[^#]*?&(?:amp;)?)??(?:{parameter})=([^&#\s]+)"
+def _query(endpoint: str, parameter: str) -> str:
+    """Build a regex that matches a URL at `endpoint` and captures a query parameter's value."""
+    return rf"{endpoint}[^?#]*\?(?:[^#]*?&(?:amp;)?)??(?:{parameter})=([^&#\s]+)"
 
 
-def _address(target: str) -> str:
-    """Read a parameter that holds either an address or a token that only Google can read."""
-    address = unquote(target)
-    if "." not in address or address.startswith(("/goto", "/aclk", "/url")):
-        raise _hidden()
-    return address
+def _decode_google(target: str) -> str:
+    """Decode a parameter that holds a URL; reject a token that only Google can resolve."""
+    url = unquote(target)
+    if "." not in url or url.startswith(("/goto", "/aclk", "/url")):
+        raise _opaque_link_error()
+    return url
 
 
-def _hyphens(target: str) -> str:
+def _decode_proofpoint(target: str) -> str:
     return unquote(target.replace("-", "%").replace("_", "/"))
 
 
-def _base64(target: str) -> str:
+def _decode_base64(target: str) -> str:
     try:
         return urlsafe_b64decode(target.removeprefix("a1") + "==").decode()
     except ValueError:
-        raise _hidden() from None
+        raise _opaque_link_error() from None
 
 
-def _dashed_host(label: str) -> str:
-    """Read a host that was made into one label: a hyphen for each dot, and two for each hyphen."""
+def _decode_host(label: str) -> str:
+    """Decode a host packed into one label: `my--shop-example` becomes `my-shop.example`."""
     return "-".join(part.replace("-", ".") for part in label.split("--"))
 
 
-_PATTERNS: dict[str, Callable[[str], str]] = {
-    _query(f"{_GOOGLE}/(?:url|interstitial)", "url"): _address,
-    _query(f"{_GOOGLE}/url", "q"): _address,
-    _query(f"{_GOOGLE}/goto", "(?:url|q)(?==https?[:%])"): _address,
-    _query(f"{_GOOGLE}/imgres", "imgrefurl"): _address,
+# Each regex captures a wrapper's encoded destination, and maps to the function that decodes it.
+_DECODERS: dict[str, Callable[[str], str]] = {
+    _query(f"{_GOOGLE}/(?:url|interstitial)", "url"): _decode_google,
+    _query(f"{_GOOGLE}/url", "q"): _decode_google,
+    _query(f"{_GOOGLE}/goto", "(?:url|q)(?==https?[:%])"): _decode_google,
+    _query(f"{_GOOGLE}/imgres", "imgrefurl"): _decode_google,
     _query(_AD_CLICK, "adurl"): unquote,
     _query(_AD_SERVER, "ds_dest_url|adurl"): unquote,
     rf"{_AD_SERVER}[^?]*\?(https?[:%].+)": unquote,
-    _query(_BING_AD, "u"): lambda target: unquote(_base64(target)),
+    _query(_BING_AD, "u"): lambda target: unquote(_decode_base64(target)),
     _query(_ARCHIVE, "domain"): unquote,
     _query(_SAFE_LINKS, "url"): unquote,
     _query(r"teams\.cdn\.office\.net/evergreen-assets/safelinks/", "url"): unquote,
     _query(f"{_PROOFPOINT}v1/", "u"): unquote,
-    _query(f"{_PROOFPOINT}v2/", "u"): _hyphens,
+    _query(f"{_PROOFPOINT}v2/", "u"): _decode_proofpoint,
     rf"{_PROOFPOINT}v3/__(.+?)(?:__|\Z)": str,
     _query(_MIMECAST, "domain"): unquote,
     _query(r"linkprotect\.cudasvc\.com/url", "a"): unquote,
@@ -88,14 +95,14 @@ _PATTERNS: dict[str, Callable[[str], str]] = {
     _query(r"youtube\.com/redirect", "q"): unquote,
     _query(r"slack-redir\.net/link", "url"): unquote,
     _query(r"duckduckgo\.com/l/", "uddg"): unquote,
-    _query(r"bing\.com/ck/a", "u"): _base64,
+    _query(r"bing\.com/ck/a", "u"): _decode_base64,
     rf"{_GOOGLE}/amp/s/(.+)": str,
     r"cdn\.ampproject\.org/[cv]/(?:s/)?(.+)": str,
     _query(rf"translate\.{_GOOGLE}/", "u"): unquote,
-    r"([a-z0-9-]{1,63})\.translate\.goog(?:[/?#]|\Z)(?!.*_x_tr_(?:enc|hp)=)": _dashed_host,
+    r"([a-z0-9-]{1,63})\.translate\.goog(?:[/?#]|\Z)(?!.*_x_tr_(?:enc|hp)=)": _decode_host,
     r"web\.archive\.org/web/[^/]+/(.+)": str,
 }
-_WRAPPERS = [(_link(pattern), decode) for pattern, decode in _PATTERNS.items()]
+_WRAPPERS = [(_compile_link(pattern), decode) for pattern, decode in _DECODERS.items()]
 _SHORTENERS = """
 a.co aka.ms amzn.asia amzn.eu amzn.to app.link apple.co bit.ly bitly.cx bl.ink buff.ly clck.ru
 cutt.ly dlvr.it dub.sh ebay.us eepurl.com etsy.me fb.me g.co g.page geni.us goo.gl goo.gle hubs.la
@@ -103,7 +110,7 @@ hubs.li hubs.ly ift.tt is.gd j.mp lnkd.in onelink.me ow.ly page.link qrco.de rb.
 search.app share.google short.gy shorturl.at t.cn t.co t.ly t1p.de tiny.cc tinyurl.com trib.al v.gd
 vk.cc wp.me
 """
-_OPAQUE = _link(
+_OPAQUE_REDIRECT_PATTERN = _compile_link(
     rf"(?:{'|'.join(map(re.escape, _SHORTENERS.split()))})/[\w-]"
     rf"|{_AD_SERVER}\w|{_BING_AD}|{_CHECK_POINT}|{_FIREEYE}|(?<=\.)translate\.goog/"
     r"|list-manage\.com/track/|sendgrid\.net/(?:ls|wf)/click|hubspotlinks\.com/\w"
@@ -113,47 +120,49 @@ _OPAQUE = _link(
     r"|facebook\.com/l\.php|youtube\.com/redirect|linkedin\.com/(?:redir/|safety/go|slink)"
 )
 """Redirects whose target only their own server knows."""
-_ADVERTISER = _link(f"{_ARCHIVE}advertiser/")
-_ARCHIVE_SEARCH = _link(rf"{_ARCHIVE}[^?#]*\?.")
+_ADVERTISER_PAGE_PATTERN = _compile_link(f"{_ARCHIVE}advertiser/")
+_ARCHIVE_SEARCH_PATTERN = _compile_link(rf"{_ARCHIVE}[^?#]*\?.")
 _HOST_BEFORE_QUERY = re.compile(r"\A(?:https?://)?[\w.:-]+(?=\?)", re.IGNORECASE)
-_CARRIED = re.compile(
+_EMBEDDED_URL_PATTERN = re.compile(
     r"(?:(?P<name>[\w.-]{1,40})=|[/?#*_])(?P<address>https?://[^/?#&;*\s]+)"
     r"|[?&](?:url|u|to|dest|destination|target|redirect)=(?://)?(?P<host>[\w-]+\.[^/?#&;\s]+)",
     re.IGNORECASE,
 )
-_ORIGIN = re.compile(r"utm_.*|.*refer+er.*|ref|ref_.*|.*source.*|src|from|origin", re.IGNORECASE)
+_REFERRER_PATTERN = re.compile(
+    r"utm_.*|.*refer+er.*|ref|ref_.*|.*source.*|src|from|origin", re.IGNORECASE
+)
 """Parameters that say where a visitor came from."""
 
 
 def unwrapped(link: str) -> str:
-    """Return the link that is meant; any other text as it is. The network is never asked.
+    """Return the destination of a wrapped link, and any other text unchanged.
 
-    Raises: InvalidDomain if the link stands for something that it does not name.
+    Raises: InvalidDomain if the link does not reveal a domain, as with a URL shortener.
     """
     if "/" not in link and "?" not in link and not link.endswith(".translate.goog"):
         return link
     link = innermost(link)
-    if _ADVERTISER.match(link):
+    if _ADVERTISER_PAGE_PATTERN.match(link):
         raise InvalidDomain(
             _(
                 "That link leads to an advertiser in Google’s archive and names no domain:"
                 " use the domain that the ads lead to."
             )
         )
-    if _ARCHIVE_SEARCH.match(_with_path(link)):
+    if _ARCHIVE_SEARCH_PATTERN.match(_add_root_slash(link)):
         raise InvalidDomain(_("That link to Google’s archive names no domain."))
-    if _OPAQUE.match(_with_path(link)):
-        raise _hidden()
+    if _OPAQUE_REDIRECT_PATTERN.match(_add_root_slash(link)):
+        raise _opaque_link_error()
     return link
 
 
 def innermost(link: str) -> str:
     """Return a link without its wrappers. Raises: InvalidDomain if one is damaged."""
     for _depth in range(MAX_DEPTH):
-        whole = _with_path(link)
+        url = _add_root_slash(link)
         for pattern, decode in _WRAPPERS:
-            if inside := pattern.match(whole):
-                link = decode(inside[1])
+            if match := pattern.match(url):
+                link = decode(match[1])
                 break
         else:
             break
@@ -161,18 +170,21 @@ def innermost(link: str) -> str:
 
 
 def carried(link: str) -> Iterator[str]:
-    """Yield the other addresses in a link that `unwrapped` has accepted."""
+    """Yield the URLs and hosts still embedded in an unwrapped link, except referrers.
+
+    They may be the destination of an unknown redirect. `unwrapped` must have accepted the link.
+    """
     if "/" not in link and "?" not in link:
         return
-    for found in _CARRIED.finditer(unquote(unquote(innermost(link)))):
-        if not _ORIGIN.fullmatch(found["name"] or ""):
-            yield found["address"] or found["host"]
+    for match in _EMBEDDED_URL_PATTERN.finditer(unquote(unquote(innermost(link)))):
+        if not _REFERRER_PATTERN.fullmatch(match["name"] or ""):
+            yield match["address"] or match["host"]
 
 
-def _with_path(link: str) -> str:
-    """Return a link with the slash that may be left out between its host and its query."""
+def _add_root_slash(link: str) -> str:
+    """Turn `a.example?q=1` into `a.example/?q=1`, the form that the patterns expect."""
     return _HOST_BEFORE_QUERY.sub(r"\g<0>/", link) if "?" in link else link
 
 
-def _hidden() -> InvalidDomain:
+def _opaque_link_error() -> InvalidDomain:
     return InvalidDomain(_("That link hides where it leads: open it and copy the address."))

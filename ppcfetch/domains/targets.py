@@ -1,10 +1,10 @@
-"""The target of a check: a domain, or an advertiser as a whole.
+"""Parse targets: a target is the domain or the advertiser whose ads a check downloads.
 
-An advertiser's ID takes the place of the domain, in `DomainName` and in every column `domain`. So
-both kinds share fetches, budgets, watches and news, and an advertiser's ads never count for a
-domain. The two cannot be confused: domains are stored in lower case.
+An advertiser's ID (AR and 20 digits) takes the place of the domain, in `DomainName` and in every
+`domain` column. So both kinds use the same code for checks, budgets, watches and news, and an
+advertiser's ads never count towards a domain. They cannot clash: domains are stored in lower case.
 
-An ad can therefore be stored twice: a query across domains needs `is_domain_sql`, and triggers keep
+An ad can therefore be stored twice. A query across domains needs `is_domain_sql`, and triggers keep
 the copies' content equal.
 """
 
@@ -17,39 +17,40 @@ from ppcfetch.domains.link_wrappers import innermost
 from ppcfetch.errors import InvalidAdvertiser, InvalidDomain
 from ppcfetch.words import _
 
-_ID = re.compile(r"AR[0-9]{20}")
-_MEANT_AS_ID = re.compile(
+_ID_PATTERN = re.compile(r"AR[0-9]{20}")
+_ID_LIKE_PATTERN = re.compile(
     r"\W*(?:(?:https?://)?adstransparency\.google\.com/advertiser/(\w*)(?:\W.*)?|(AR\d\w*)\W*)",
     re.IGNORECASE | re.DOTALL,
 )
 
 
 def parse_target(text: str) -> DomainName:
-    """Return the advertiser of an ID or of its link in the archive, or else the domain.
+    """Parse an advertiser's ID, a link to an advertiser in Google's ad archive, or a domain.
 
     Raises: InvalidDomain, or its subclass InvalidAdvertiser.
     """
-    return DomainName.parse(text) if _meant_id(text) is None else parse_advertiser(text)
+    return DomainName.parse(text) if _candidate_id(text) is None else parse_advertiser(text)
 
 
 def parse_advertiser(text: str) -> DomainName:
-    """Return the advertiser of an ID, or of a link to it or its ads. Raises: InvalidAdvertiser."""
-    meant = (_meant_id(text) or "").upper()
-    if not _ID.fullmatch(meant):
+    """Parse an advertiser's ID, or a link to its page or ads. Raises: InvalidAdvertiser."""
+    advertiser_id = (_candidate_id(text) or "").upper()
+    if not _ID_PATTERN.fullmatch(advertiser_id):
         raise InvalidAdvertiser(
             _(
                 "That is not an advertiser’s ID. An ID is AR and 20 digits, as in the address of"
                 " the advertiser’s page in Google’s archive."
             )
         )
-    return DomainName(meant)
+    return DomainName(advertiser_id)
 
 
-def _meant_id(text: str) -> str | None:
+def _candidate_id(text: str) -> str | None:
+    """Return what looks intended as an advertiser ID, even if malformed; otherwise None."""
     if len(text) > MAX_LENGTH:
         return None
-    found = _MEANT_AS_ID.fullmatch(text) or _MEANT_AS_ID.fullmatch(innermost(text.strip()))
-    return found and (found[1] or found[2] or "")
+    match = _ID_LIKE_PATTERN.fullmatch(text) or _ID_LIKE_PATTERN.fullmatch(innermost(text.strip()))
+    return match and (match[1] or match[2] or "")
 
 
 def is_domain_sql(column: str) -> str:
@@ -58,9 +59,10 @@ def is_domain_sql(column: str) -> str:
 
 
 def ads_once_sql(held: str) -> str:
-    """Return the aggregate that counts one advertiser's ads in rows of `domain_advertisers`.
+    """Return an SQL aggregate that counts one advertiser's ads without duplicates.
 
-    Its own checks find the ads of its domains again, so the two are not added.
+    `held` is the alias of `domain_advertisers`. A check of the advertiser finds the same ads as the
+    checks of its domains, so the larger count is used instead of the sum.
     """
     by_domain = f"sum({held}.ads) FILTER (WHERE {is_domain_sql(f'{held}.domain')})"
     return f"CAST(greatest({by_domain}, max({held}.ads), 0) AS bigint)"

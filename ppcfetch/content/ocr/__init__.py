@@ -1,4 +1,4 @@
-"""OCR: the two engines, what they are given, and how one is installed. Start at `engine`.
+"""Two OCR engines, with image preparation, model selection and installation. Start at `engine`.
 
 Tesseract is quicker but needs a system package, and RapidOCR needs only pip.
 """

@@ -1,4 +1,9 @@
-"""Choose the model that can read some rows of text, and judge whether it has read them."""
+"""Choose the OCR model for the rows of text in an ad's screenshot, and validate its result.
+
+Each model reads only certain writing systems, such as Latin or Cyrillic. `shapes` estimates the
+writing system from the pixels, and models are tried in that order until one is confident.
+Confidences run from 0 to 100. The caller is `ppcfetch.content.screenshots`.
+"""
 
 import re
 from collections.abc import Mapping, Sequence
@@ -17,42 +22,43 @@ from ppcfetch.content.ocr.shapes import NAMES, likelihoods
 
 LATIN, VIETNAMESE = "Latin", "Vietnamese"
 SURE = 88
-"""From this confidence on, no other model is tried, and a word counts without others around it."""
+"""At this confidence no other model is tried, and a word is trusted on its own."""
 MIN_CONFIDENCE = 80
-"""Of all rows together."""
+"""The minimum confidence over all rows together."""
 MIN_OF_ROW = 65
 NO_IDEA = 25
-"""Below this confidence a word was not read at all."""
+"""Below this confidence a word counts as unreadable."""
+# The probabilities at which a writing system is worth trying, and is considered present.
 POSSIBLE, LIKELY = 0.05, 0.6
 MAX_TRIED = 3
 """How many writing systems are tried besides Latin."""
 DEADLINE_MS = 60_000
 """Noise can keep Tesseract busy for ever; on a busy machine, an ordinary picture takes seconds."""
 
-_LETTERS = re.compile(r"[^\W\d_]{2}")
-_ACCENTED = re.compile(r"[\u00c0-\u024f\u1e00-\u1eff]")
-_VOWELS = re.compile(r"(?:[aeiouy][\u0300-\u036f]*)+", re.IGNORECASE)
-_OWN_LETTERS = {
+_TWO_LETTERS_PATTERN = re.compile(r"[^\W\d_]{2}")
+_ACCENT_PATTERN = re.compile(r"[\u00c0-\u024f\u1e00-\u1eff]")
+_VOWELS_PATTERN = re.compile(r"(?:[aeiouy][\u0300-\u036f]*)+", re.IGNORECASE)
+_DISTINCTIVE_LETTERS = {
     VIETNAMESE: "[\u01a0\u01af\u1ea0-\u1ef9]",
     "Cyrillic": "[бджзилфцчшщыьэюяй]",
     "Greek": "[γδθλξπσφψωάέήίώ]",
 }
 _HAN = ["Japanese", "Chinese"]
-_SHORT = 2
-_WITHOUT_LATIN = {f"Tesseract {name}" for name in ("Cyrillic", "Greek", "Arabic", "Hebrew")}
-"""These models read Latin words as letters of their own, always or often."""
+_SHORT_WORD = 2
+_MODELS_WITHOUT_LATIN = {f"Tesseract {name}" for name in ("Cyrillic", "Greek", "Arabic", "Hebrew")}
+"""These models often or always misread Latin words as letters of their own alphabet."""
 
 
 @dataclass(frozen=True, slots=True)
 class Attempt:
-    """What one model has read in each row."""
+    """The words that one model recognised in each row."""
 
     model: str
     rows: Sequence[Sequence[Found]]
 
     @property
     def confidence(self) -> float:
-        """How sure the model is of all rows together."""
+        """The mean confidence over all rows."""
         return confidence_in(self.words)
 
     @property
@@ -62,26 +68,29 @@ class Attempt:
 
     @property
     def has_doubts(self) -> bool:
-        """Whether a word may be in another writing system."""
+        """Whether a word's confidence is so low that it may be in another writing system."""
         return any(
-            word.confidence < (SURE if _ACCENTED.search(word.text) else MIN_CONFIDENCE)
-            and _LETTERS.search(word.text)
+            word.confidence < (SURE if _ACCENT_PATTERN.search(word.text) else MIN_CONFIDENCE)
+            and _TWO_LETTERS_PATTERN.search(word.text)
             for word in self.words
         )
 
     @property
     def may_be_vietnamese(self) -> bool:
-        """Whether it has words with accents, and nearly all of them are single syllables."""
+        """Whether there are accented words, and over four in five are single syllables."""
         accented = [
-            normalize("NFD", word.text) for word in self.words if _ACCENTED.search(word.text)
+            normalize("NFD", word.text) for word in self.words if _ACCENT_PATTERN.search(word.text)
         ]
-        return 5 * sum(len(_VOWELS.findall(text)) > 1 for text in accented) < len(accented)
+        return 5 * sum(len(_VOWELS_PATTERN.findall(text)) > 1 for text in accented) < len(accented)
 
     def shows(self, writing_system: str) -> bool:
-        """Return whether it has more than what a Latin text could be mistaken for."""
-        own = _OWN_LETTERS.get(writing_system)
-        sure = (word.text for word in self.words if word.confidence >= SURE)
-        return own is None or any(re.search(own, text, re.IGNORECASE) for text in sure)
+        """Return whether a confident word has a letter peculiar to the writing system.
+
+        Always true for writing systems that Latin text cannot be mistaken for.
+        """
+        pattern = _DISTINCTIVE_LETTERS.get(writing_system)
+        texts = (word.text for word in self.words if word.confidence >= SURE)
+        return pattern is None or any(re.search(pattern, text, re.IGNORECASE) for text in texts)
 
 
 class Models:
@@ -93,56 +102,60 @@ class Models:
         self._loaded: dict[str, OcrEngine] = {}
 
     def names(self, writing_system: str | None = None) -> list[str]:
-        """Return those that are installed now: all, or those for one writing system."""
+        """Return the names of the installed models: all, or those for one writing system."""
         installed = [name for name in installed_models() if name.startswith(self._engine)]
         wanted = installed if writing_system is None else WRITING_SYSTEMS.get(writing_system, ())
         return [name for name in wanted if name in installed]
 
     def load(self, name: str) -> OcrEngine:
-        """Return the engine with a model."""
+        """Return the engine for the named model, loading it on first use."""
         if name not in self._loaded:
-            self._loaded[name] = _load(name)
+            self._loaded[name] = _load_engine(name)
         return self._loaded[name]
 
     def close(self) -> None:
-        """Free their memory."""
+        """Free the memory of the loaded models."""
         while self._loaded:
             self._loaded.popitem()[1].close()
 
     def read(self, rows: Sequence[Image.Image]) -> Attempt | str:
-        """Return the best reading of rows that belong together, or why none is good enough."""
+        """Return the best OCR result for one ad's rows, or a reason if none is good enough.
+
+        The reason is `UNCLEAR`, `UNSUPPORTED`, or a writing system whose model is not installed.
+        """
         odds = [likelihoods(row) for row in rows]
-        ranked = _ranked(odds, [row.width for row in rows])
+        ranked = _rank_writing_systems(odds, [row.width for row in rows])
+        # The writing systems that appear to be present: the likeliest, and any likely in one row.
         seen = [ranked[0], *(name for name in ranked if any(row[name] > LIKELY for row in odds))]
         seen = [name for name in seen if name != VIETNAMESE]  # French has the same shapes
         attempts: list[Attempt] = []
-        for name in ranked:  # grows when a Latin model meets words that are not for it
-            if name not in {*seen, LATIN, VIETNAMESE} and _is_sure(attempts):
-                continue  # a doubtful word does not make up for letters that no row shows
+        for name in ranked:  # grows when a Latin model meets words of another writing system
+            if name not in {*seen, LATIN, VIETNAMESE} and _any_confident(attempts):
+                continue  # one doubtful word is no reason to try a system seen in no row
             for model in self.names(name):
                 attempt = self._attempt(model, rows)
                 if name == LATIN:
-                    other = _stray(attempt, rows, ranked[0])
-                    hint = other or (VIETNAMESE if attempt.may_be_vietnamese else LATIN)
+                    other_system = _non_latin_system(attempt, rows, ranked[0])
+                    hint = other_system or (VIETNAMESE if attempt.may_be_vietnamese else LATIN)
                     ranked += [] if hint in ranked else [hint]
-                    if other:
-                        seen.append(other)
+                    if other_system:
+                        seen.append(other_system)
                         continue
                 if all(map(is_legible, attempt.rows)) and attempt.shows(name):
                     if attempt.confidence >= SURE and not (name == LATIN and attempt.has_doubts):
                         return attempt
                     attempts.append(attempt)
-        if lacking := [name for name in seen if not self.names(name)]:
-            return lacking[0] if lacking[0] in WRITING_SYSTEMS else UNSUPPORTED
-        good = (attempt for attempt in attempts if attempt.confidence >= MIN_CONFIDENCE)
-        return max(good, key=lambda attempt: attempt.confidence, default=None) or UNCLEAR
+        if missing := [name for name in seen if not self.names(name)]:
+            return missing[0] if missing[0] in WRITING_SYSTEMS else UNSUPPORTED
+        usable = (attempt for attempt in attempts if attempt.confidence >= MIN_CONFIDENCE)
+        return max(usable, key=lambda attempt: attempt.confidence, default=None) or UNCLEAR
 
     def row(self, model: str, row: Image.Image) -> Sequence[Found]:
-        """Return the words of one row, with those in Latin letters among them."""
+        """Read one row with a model, using a Latin model for embedded Latin words if needed."""
         words = self.load(model).row(row)
         if model in WRITING_SYSTEMS[LATIN]:
             return [_as_bar_or_letter(word, row) for word in words]
-        if model not in _WITHOUT_LATIN:
+        if model not in _MODELS_WITHOUT_LATIN:
             return words
         latin = self.row(self.names(LATIN)[0], row)
         if (
@@ -150,42 +163,42 @@ class Models:
             and likelihoods(row)[LATIN] > LIKELY
         ):
             return latin
-        return [next((one for one in latin if _is_better(one, word)), word) for word in words]
+        return [next((alt for alt in latin if _prefer_latin(alt, word)), word) for word in words]
 
     def _attempt(self, model: str, rows: Sequence[Image.Image]) -> Attempt:
-        """Read up to the first row at which the model fails."""
-        read = []
+        """Read rows with one model, stopping after the first illegible row."""
+        words_by_row = []
         for row in rows:
-            read.append(self.row(model, row))
-            if not is_legible(read[-1]):
+            words_by_row.append(self.row(model, row))
+            if not is_legible(words_by_row[-1]):
                 break
-        return Attempt(model, read)
+        return Attempt(model, words_by_row)
 
 
 def is_legible(row: Sequence[Found], least: float = MIN_OF_ROW) -> bool:
-    """Return whether a row has been read, and has no long word of which the model had no idea."""
-    lost = (word.box for word in row if word.confidence < NO_IDEA)
-    is_whole = all(right - left < 1.5 * (bottom - top) for left, top, right, bottom in lost)
+    """Return whether a row has confidence `least`, no skipped text and no long unreadable word."""
+    unreadable = (word.box for word in row if word.confidence < NO_IDEA)
+    is_whole = all(right - left < 1.5 * (bottom - top) for left, top, right, bottom in unreadable)
     return is_whole and confidence_in(row) >= least and all(word.text != LEFT_OUT for word in row)
 
 
-def _is_sure(attempts: Sequence[Attempt]) -> bool:
+def _any_confident(attempts: Sequence[Attempt]) -> bool:
     return any(attempt.confidence >= SURE for attempt in attempts)
 
 
-def _ranked(odds: Sequence[Mapping[str, float]], widths: Sequence[int]) -> list[str]:
+def _rank_writing_systems(odds: Sequence[Mapping[str, float]], widths: Sequence[int]) -> list[str]:
     """Return the writing systems that are worth a try, the likeliest first."""
-    shares = {name: fmean([row[name] for row in odds], widths) for name in NAMES}
-    ranked = sorted(NAMES, key=shares.__getitem__, reverse=True)
-    others = [name for name in ranked if name != LATIN and shares[name] >= POSSIBLE][:MAX_TRIED]
+    means = {name: fmean([row[name] for row in odds], widths) for name in NAMES}
+    ranked = sorted(NAMES, key=means.__getitem__, reverse=True)
+    others = [name for name in ranked if name != LATIN and means[name] >= POSSIBLE][:MAX_TRIED]
     others += _HAN if ranked[0] in _HAN else []
     return [name for name in ranked if name == LATIN or name in others]
 
 
-def _stray(attempt: Attempt, rows: Sequence[Image.Image], likeliest: str) -> str | None:
-    """Return the writing system of words that a Latin model should not have read."""
+def _non_latin_system(attempt: Attempt, rows: Sequence[Image.Image], likeliest: str) -> str | None:
+    """Return the other writing system that a Latin model has misread, or None."""
     if likeliest == VIETNAMESE and attempt.may_be_vietnamese:
-        return VIETNAMESE  # it leaves out the accents, and is sure of the rest
+        return VIETNAMESE  # a Latin model drops accents but still reports high confidence
     for words, row in zip(attempt.rows, rows, strict=False):
         for left, _, right, _ in (word.box for word in words if word.confidence < MIN_CONFIDENCE):
             if right - left > 2 * row.height:
@@ -195,25 +208,25 @@ def _stray(attempt: Attempt, rows: Sequence[Image.Image], likeliest: str) -> str
     return None
 
 
-def _is_better(latin: Found, word: Found) -> bool:
-    """Return whether a Latin model has read the same word, and better."""
+def _prefer_latin(latin: Found, word: Found) -> bool:
+    """Return whether the Latin model's word overlaps `word` and should replace it."""
     lefts, _, rights, _ = zip(latin.box, word.box, strict=True)
-    is_same = 2 * (min(rights) - max(lefts)) > max(rights) - min(lefts)
+    overlaps = 2 * (min(rights) - max(lefts)) > max(rights) - min(lefts)
     if latin.text.isupper() and word.text.isalpha() and word.confidence >= SURE:
-        return False  # capitals often look the same in both, and so do short words
-    is_plain = not latin.text.isalpha() or (latin.text.isascii() and len(latin.text) > _SHORT)
-    return is_same and is_plain and latin.confidence >= max(SURE, word.confidence)
+        return False  # capitals often look the same in both alphabets, and so do short words
+    is_plain = not latin.text.isalpha() or (latin.text.isascii() and len(latin.text) > _SHORT_WORD)
+    return overlaps and is_plain and latin.confidence >= max(SURE, word.confidence)
 
 
 def _as_bar_or_letter(word: Found, row: Image.Image) -> Found:
-    """Tell a bar between two headlines from the word "I": it reaches below the baseline."""
+    """Distinguish the separator "|" from the word "I": the bar extends below the baseline."""
     if word.text not in {"I", "l", "|"}:
         return word
     letter = "I" if word.text == "|" else word.text
     return replace(word, text="|" if descends(row, word.box[0], word.box[2]) else letter)
 
 
-def _load(name: str) -> OcrEngine:
+def _load_engine(name: str) -> OcrEngine:
     if name == RAPID:
         return Rapid()
     from ppcfetch.content.ocr.tesseract import Tesseract  # noqa: PLC0415 - may not be installed

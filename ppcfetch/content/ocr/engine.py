@@ -1,4 +1,4 @@
-"""What an OCR engine has to do. The rules for an ad's fields are the same for all."""
+"""The interface that both OCR engines implement, and the types of OCR results."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -13,12 +13,12 @@ from ppcfetch.catalogue.unread import UNCLEAR
 Box = tuple[int, int, int, int]
 """Left, top, right and bottom, in pixels."""
 LEFT_OUT = "\N{REPLACEMENT CHARACTER}"
-"""Stands for letters that an engine has skipped."""
+"""The placeholder for characters that an engine has skipped."""
 
 
 @dataclass(frozen=True, slots=True)
 class Found:
-    """A word as an engine has read it."""
+    """A word recognised by an OCR engine."""
 
     text: str
     box: Box
@@ -28,18 +28,18 @@ class Found:
 
 @dataclass(frozen=True, slots=True)
 class Transcript:
-    """What a reader has made of a picture."""
+    """The OCR result for a whole picture."""
 
     found: Words | str = ""
     """The fields of a text ad, or the words of any other picture; empty if there are none."""
     model: str | None = None
-    """Which model has read them, as `model.installed_models` names it."""
+    """The model that read the text, as named by `model.installed_models`."""
     unread: str = UNCLEAR
     """If nothing was found, why not: see `catalogue.unread`."""
 
 
 def confidence_in(words: Sequence[Found]) -> float:
-    """Return the mean by width, so that arrows and dots hardly count."""
+    """Return the mean confidence weighted by width, so that arrows and dots hardly count."""
     widths = [max(word.box[2] - word.box[0], 1) for word in words]
     return fmean([word.confidence for word in words], widths) if words else 0
 

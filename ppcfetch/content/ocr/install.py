@@ -21,14 +21,18 @@ from ppcfetch.infrastructure.embedded.process import start_child
 
 RETRY_SECONDS = 300
 COPY = "installed.lock"
-_PIP = (
+"""The name of the lock file's copy, which records what is installed in the folder."""
+_PIP_ARGS = (
     "-m pip install --quiet --no-input --disable-pip-version-check --no-compile --require-hashes"
     " --only-binary=:all:"
 )
 
 
 def ensure_engine(lock: Path, meanwhile: Callable[[], AbstractContextManager[None]]) -> None:
-    """Return once there is an engine; install or update our RapidOCR unless there is another."""
+    """Block until an OCR engine exists, installing or updating RapidOCR if there is no other.
+
+    Each installation attempt runs inside the context manager `meanwhile()`.
+    """
     engines = installed_engines()
     if TESSERACT in engines or (engines and not ADDED.is_dir()):
         return
@@ -41,30 +45,36 @@ def ensure_engine(lock: Path, meanwhile: Callable[[], AbstractContextManager[Non
 
 
 def install(lock: Path, folder: Path = ADDED) -> bool:
-    """Install the packages of a lock file unless that was done; return whether they are there.
+    """Install a lock file's packages unless already installed; return whether that succeeded.
 
-    pip prints why they are not.
+    On failure, pip prints the reason.
     """
-    with folder.with_suffix(".busy").open("w") as busy:
-        fcntl.flock(busy, fcntl.LOCK_EX)
+    with folder.with_suffix(".busy").open("w") as mutex_file:
+        fcntl.flock(mutex_file, fcntl.LOCK_EX)
         if (folder / COPY).is_file() and (folder / COPY).read_bytes() == lock.read_bytes():
             return True
-        work = folder.with_suffix(".part")
-        shutil.rmtree(work, ignore_errors=True)
-        work.mkdir()
-        new = work / "new"
+        staging = folder.with_suffix(".part")
+        shutil.rmtree(staging, ignore_errors=True)
+        staging.mkdir()
+        new = staging / "new"
         pip = start_child(
-            [sys.executable, *_PIP.split(), "--no-deps", f"--target={new}", f"-r{lock.absolute()}"],
+            [
+                sys.executable,
+                *_PIP_ARGS.split(),
+                "--no-deps",
+                f"--target={new}",
+                f"-r{lock.absolute()}",
+            ],
             log=sys.stderr.buffer,
-            environment={**os.environ, "TMPDIR": str(work)},
+            environment={**os.environ, "TMPDIR": str(staging)},
             death_signal=signal.SIGTERM,
         )
         if pip.wait() == 0:
             shutil.copyfile(lock, new / COPY)
             if folder.exists():
-                folder.rename(work / "old")
+                folder.rename(staging / "old")
             new.rename(folder)
-        shutil.rmtree(work)
+        shutil.rmtree(staging)
         return pip.returncode == 0
 
 

@@ -1,7 +1,8 @@
-"""Remove photos and logos from a screenshot, because engines see letters in them.
+"""Remove photos and logos from an ad's screenshot, because OCR engines see letters in them.
 
-Letters form patches of ink no higher than a line. A patch that is higher, and no mere frame, is a
-photo. Sizes are in cells of a grid, of about two pixels in the archive's screenshots.
+Letters form patches of non-white pixels (ink) no higher than a line. A higher patch is a photo,
+unless it is only a frame. Sizes are in grid cells, about two pixels wide in the ad archive's
+screenshots. A patch's fill is the fraction of its bounding box that has ink.
 """
 
 from collections.abc import Iterator
@@ -12,9 +13,9 @@ from ppcfetch.content.ocr.engine import Box
 
 COLUMNS = 190
 PAPER = 232
-"""From this value in all three colours on, a cell is empty."""
+"""A cell is blank if all three colour channels are at least this bright."""
 MIN_PAPER = 0.3
-"""The share of empty cells without which a picture is no screenshot."""
+"""The minimum fraction of blank cells in a screenshot of text."""
 PHOTO_SIZE, PHOTO_FILL = 22, 0.15
 LOGO_SIZE, LOGO_FILL = 13, 0.7
 WIDE_FILL = 0.65
@@ -24,18 +25,20 @@ Cell = tuple[int, int]
 
 
 def without_photos(picture: Image.Image) -> Image.Image | None:
-    """Return a copy with white in place of photos, or None if this is no text on white."""
-    side = picture.width / COLUMNS
-    rows = max(round(picture.height / side), 1)
+    """Return a copy with white in place of photos, or None if it is not text on white."""
+    cell_size = picture.width / COLUMNS
+    rows = max(round(picture.height / cell_size), 1)
     red, green, blue = picture.resize((COLUMNS, rows), Image.Resampling.BOX).split()
     darkest = ImageChops.darker(red, ImageChops.darker(green, blue)).tobytes()
-    ink = {divmod(place, COLUMNS) for place, value in enumerate(darkest) if value < PAPER}
+    ink = {divmod(index, COLUMNS) for index, value in enumerate(darkest) if value < PAPER}
     if len(ink) > (1 - MIN_PAPER) * len(darkest):
         return None
     cleaned = picture.copy()
     for (left, top, right, bottom), cells in _patches(ink):
         if _is_photo(right - left, bottom - top, cells):
-            x, y, to_x, to_y = (round(n * side) for n in (left - 1, top - 1, right + 1, bottom + 1))
+            x, y, to_x, to_y = (
+                round(n * cell_size) for n in (left - 1, top - 1, right + 1, bottom + 1)
+            )
             cleaned.paste("white", (x, y, to_x, to_y))
     return cleaned
 
@@ -48,12 +51,12 @@ def _is_photo(width: int, height: int, cells: int) -> bool:
 
 
 def _patches(ink: set[Cell]) -> Iterator[tuple[Box, int]]:
-    """Empty the set, and yield the box and size of each group of cells that touch."""
+    """Yield the bounding box and cell count of each connected patch, emptying `ink`."""
     while ink:
         patch = [ink.pop()]
         for y, x in patch:
-            near = ink & {(y - 1, x), (y + 1, x), (y, x - 1), (y, x + 1)}
-            ink -= near
-            patch += near
+            neighbours = ink & {(y - 1, x), (y + 1, x), (y, x - 1), (y, x + 1)}
+            ink -= neighbours
+            patch += neighbours
         ys, xs = zip(*patch, strict=True)
         yield (min(xs), min(ys), max(xs) + 1, max(ys) + 1), len(patch)

@@ -1,4 +1,8 @@
-"""RapidOCR with the models in its wheel. It needs no system package and opens no connection."""
+"""Read the text in ad pictures with RapidOCR, using the models bundled in its wheel.
+
+It needs no system package and no network. RapidOCR recognises phrases (words with no wide gap
+between them), which this adapter splits into words. Boxes are (left, top, right, bottom).
+"""
 
 import os
 import re
@@ -17,15 +21,15 @@ from ppcfetch.content.ocr.rows import MARGIN as ROW_MARGIN
 from ppcfetch.content.ocr.rows import has_ink, phrases_of
 
 MARGIN = 0.2
-"""The share of its height by which a box is wider than its letters, on each side."""
+"""RapidOCR pads a box on each side by this fraction of its height."""
 DOUBT = 2
-"""RapidOCR is this many times surer of itself than Tesseract."""
+"""RapidOCR is more confident than Tesseract, so its uncertainty is multiplied by this factor."""
 REACH = 0.6
-"""The share of a row's height within which ink belongs to a letter that was read."""
+"""Dark pixels within this fraction of the row height from a recognised character belong to it."""
 
 
 class Rapid:
-    """The protocol `OcrEngine`."""
+    """The `OcrEngine` implementation for RapidOCR."""
 
     def __init__(self) -> None:
         # Unless this is set before it is loaded, ONNX Runtime reports its use to Microsoft.
@@ -52,70 +56,73 @@ class Rapid:
         )
 
     def lines(self, picture: Image.Image, *, is_block: bool) -> Sequence[Sequence[Found]]:
-        """Return the lines; in a block, phrases at the same height are one."""
+        """Return the words of each line; with `is_block`, join phrases at the same height."""
         lines: list[list[Found]] = []
-        for phrase in sorted(self._phrases(picture), key=_middle):
-            if is_block and lines and _is_beside(phrase, lines[-1][0]):
-                lines[-1] += _words(phrase)
+        for phrase in sorted(self._detect_phrases(picture), key=_centre_y):
+            if is_block and lines and _is_same_line(phrase, lines[-1][0]):
+                lines[-1] += _split_phrase(phrase)
             else:
-                lines.append([*_words(phrase)])
+                lines.append([*_split_phrase(phrase)])
         return [sorted(line, key=lambda word: word.box) for line in lines]
 
     def row(self, picture: Image.Image) -> Sequence[Found]:
-        """Return the words, and one without confidence for each stretch that was left out."""
+        """Return one line's words, with a zero-confidence placeholder for each skipped part."""
         spans = ((left - ROW_MARGIN, right + ROW_MARGIN) for left, right in phrases_of(picture))
-        words = (word for span in spans for word in self._words_in(picture, *span))
+        words = (word for span in spans for word in self._read_span(picture, *span))
         return sorted(words, key=lambda word: word.box)
 
     def close(self) -> None:
         """Free the memory of the models."""
         self._ocr = None
 
-    def _phrases(self, picture: Image.Image) -> Iterator[Found]:
+    def _detect_phrases(self, picture: Image.Image) -> Iterator[Found]:
         result = self._ocr(picture)
         if not getattr(result, "txts", None):
             return
-        for corners, said, score in zip(result.boxes, result.txts, result.scores, strict=True):
+        for corners, text, score in zip(result.boxes, result.txts, result.scores, strict=True):
             left, top = map(int, corners.min(axis=0))
             right, bottom = map(int, corners.max(axis=0))
             margin = int(min(bottom - top, right - left) * MARGIN)
             box = (left + margin, top, right - margin, bottom)
-            yield Found(said.strip(), box, _confidence(score))
+            yield Found(text.strip(), box, _confidence(score))
 
-    def _words_in(self, row: Image.Image, left: int, right: int) -> Iterator[Found]:
+    def _read_span(self, row: Image.Image, left: int, right: int) -> Iterator[Found]:
+        """Yield the words between two x coordinates of a row, then any placeholders."""
         phrase = row.crop((left, 0, right, row.height))
-        read = self._ocr.recognize_txt([self._ocr.load_img(phrase)])
-        letters = read.word_results[0]
+        result = self._ocr.recognize_txt([self._ocr.load_img(phrase)])
+        letters = result.word_results[0]
+        # Convert the model's output column for each non-space character to an x coordinate.
         columns = (column for word in letters.word_cols for column in word)
-        places = [round((column + 0.5) * phrase.width / letters.line_txt_len) for column in columns]
-        reach, done = round(REACH * row.height), 0
-        for word in re.finditer(r"\S+", read.txts[0]):
-            first, last = places[done], places[(done := done + len(word[0])) - 1]
-            box = (left + max(first - reach // 3, 0), 0, left + last + reach // 3, row.height)
+        xs = [round((column + 0.5) * phrase.width / letters.line_txt_len) for column in columns]
+        radius, offset = round(REACH * row.height), 0
+        for word in re.finditer(r"\S+", result.txts[0]):
+            first, last = xs[offset], xs[(offset := offset + len(word[0])) - 1]
+            box = (left + max(first - radius // 3, 0), 0, left + last + radius // 3, row.height)
             yield Found(word[0], box, _confidence(fmean(letters.confs[slice(*word.span())])))
-        # It leaves out the letters that it does not know, and is sure of the rest.
-        for before, after in pairwise([-reach, *places, phrase.width + reach]):
-            box = (left + before + reach, 0, left + after - reach, row.height)
-            if box[2] - box[0] > reach and has_ink(row.crop(box)):
+        # RapidOCR skips unknown characters without losing confidence, so look for text in the gaps.
+        for before, after in pairwise([-radius, *xs, phrase.width + radius]):
+            box = (left + before + radius, 0, left + after - radius, row.height)
+            if box[2] - box[0] > radius and has_ink(row.crop(box)):
                 yield Found(LEFT_OUT, box, 0)
 
 
 def _confidence(score: float) -> float:
+    """Convert a RapidOCR score to Tesseract's scale of 0 to 100: 0.95 becomes 90."""
     return max(0, 100 - DOUBT * 100 * (1 - score))
 
 
-def _words(phrase: Found) -> Iterator[Found]:
+def _split_phrase(phrase: Found) -> Iterator[Found]:
     """Split a phrase as if all letters were equally wide; each word includes its space."""
     left, top, right, bottom = phrase.box
     for word in re.finditer(r"(\S+)\s*", phrase.text):
-        begin, end = (left + (right - left) * place // len(phrase.text) for place in word.span())
+        begin, end = (left + (right - left) * index // len(phrase.text) for index in word.span())
         yield Found(word[1], (begin, top, end, bottom), phrase.confidence)
 
 
-def _middle(found: Found) -> float:
-    return (found.box[1] + found.box[3]) / 2
+def _centre_y(word: Found) -> float:
+    return (word.box[1] + word.box[3]) / 2
 
 
-def _is_beside(one: Found, other: Found) -> bool:
-    height = min(found.box[3] - found.box[1] for found in (one, other))
-    return abs(_middle(one) - _middle(other)) < height / 2
+def _is_same_line(first: Found, second: Found) -> bool:
+    height = min(word.box[3] - word.box[1] for word in (first, second))
+    return abs(_centre_y(first) - _centre_y(second)) < height / 2

@@ -1,8 +1,8 @@
-"""Tell the writing system of a line from the shapes of its letters, without an OCR model.
+"""Detect the writing system of a line from the shapes of its letters, without an OCR model.
 
-That chooses the model to load, and names the one that is missing. Small patterns of pixels are
-counted in the upper, middle and lower part of the line, and weighed by a logistic regression.
-`python -m tests.support.shapes` makes the weights again.
+The result decides which model to load, or to report as missing. Small pixel patterns are counted in
+the upper, middle and lower third of the line, and classified by logistic regression. `python -m
+tests.support.shapes` regenerates the weights.
 
 Tesseract's own detection would need another package, and trying every model would load them all.
 """
@@ -17,9 +17,9 @@ from pathlib import Path
 from PIL import Image, ImageFilter, ImageOps, ImageStat
 
 WEIGHTS = Path(__file__).with_name("shapes.png")
-"""A row for each of `NAMES`, a column for each pattern, and one for the intercept."""
+"""The weights as an image: a row per writing system, a column per pattern, then the intercept."""
 ZERO, UNIT = 128, 4
-"""The shade that stands for no weight, and how many shades are a weight of one."""
+"""The grey value that encodes a weight of zero, and the grey levels per unit of weight."""
 NAMES = (
     "Latin", "Vietnamese", "Cyrillic", "Greek", "Arabic", "Hebrew", "Devanagari", "Thai", "Korean",
     "Japanese", "Chinese", "Armenian", "Bengali", "Ethiopic", "Georgian", "Gujarati", "Kannada",
@@ -27,24 +27,25 @@ NAMES = (
 )  # fmt: skip
 
 _HEIGHTS = (12, 18, 27)
-_MAX_LENGTH = 40
-"""In heights of the line."""
-_PATTERN = ImageFilter.Kernel((3, 3), (1, 2, 4, 8, 16, 32, 64, 128, 0), scale=1)
+_MAX_ASPECT_RATIO = 40
+"""A longer line is squeezed to this ratio of width to height."""
+_KERNEL = ImageFilter.Kernel((3, 3), (1, 2, 4, 8, 16, 32, 64, 128, 0), scale=1)
+"""Encodes eight pixels of a black-and-white 3x3 neighbourhood as one byte."""
 
 
 def likelihoods(line: Image.Image) -> dict[str, float]:
     """Return how likely each writing system is for a picture of one line, in any colours."""
     counts = [*patterns(line), 1]
-    found = list(filter(None, counts))  # most patterns do not occur
-    scores = [math.exp(sum(map(mul, compress(row, counts), found))) for row in _weights()]
+    nonzero = list(filter(None, counts))  # most patterns do not occur
+    scores = [math.exp(sum(map(mul, compress(row, counts), nonzero))) for row in _weights()]
     return {name: score / sum(scores) for name, score in zip(NAMES, scores, strict=True)}
 
 
 def patterns(line: Image.Image) -> list[float]:
-    """Return how common each pattern is in each part of a line."""
+    """Return a line's feature vector: the square roots of its pattern frequencies."""
     ink = ImageOps.invert(on_white(line))
     ink = ink.crop(ink.point(lambda shade: shade > ZERO).getbbox())
-    return list(map(math.sqrt, chain(*(part for at in _HEIGHTS for part in _shares(ink, at)))))
+    return list(map(math.sqrt, chain(*(part for px in _HEIGHTS for part in _histograms(ink, px)))))
 
 
 def on_white(line: Image.Image) -> Image.Image:
@@ -53,10 +54,11 @@ def on_white(line: Image.Image) -> Image.Image:
     return grey if ImageStat.Stat(grey).median[0] > ZERO else ImageOps.invert(grey)
 
 
-def _shares(ink: Image.Image, height: int) -> Iterator[list[float]]:
-    width = max(min(round(ink.width / ink.height * height), _MAX_LENGTH * height), 1)
+def _histograms(ink: Image.Image, height: int) -> Iterator[list[float]]:
+    """Scale a line to `height`, and yield the pattern frequencies in each third of it."""
+    width = max(min(round(ink.width / ink.height * height), _MAX_ASPECT_RATIO * height), 1)
     small = ink.resize((width, height), Image.Resampling.BILINEAR)
-    codes = ImageOps.expand(small.point(lambda shade: shade > 0.8 * ZERO), 2).filter(_PATTERN)
+    codes = ImageOps.expand(small.point(lambda shade: shade > 0.8 * ZERO), 2).filter(_KERNEL)
     for top in range(2, height + 2, height // 3):
         counts = codes.crop((1, top, width + 3, top + height // 3)).histogram()[1:]
         total = sum(counts) or 1

@@ -1,4 +1,4 @@
-"""Tesseract with the model for one writing system. Words in others get a low confidence."""
+"""OCR with Tesseract's model for one writing system. Words in others get a low confidence."""
 
 from collections.abc import Sequence
 from itertools import groupby
@@ -10,26 +10,28 @@ from tesserocr import PSM, RIL, PyTessBaseAPI, iterate_level
 from ppcfetch.content.model import MODEL, model_folder
 from ppcfetch.content.ocr.engine import Found, confidence_in
 
-_IN_PIECES = {"Thai", "Hangul", "Japanese", "HanS", "HanT"}
+_FRAGMENTING_MODELS = {"Thai", "Hangul", "Japanese", "HanS", "HanT"}
 """Models whose words are returned in pieces, which have no blanks between them."""
 _DOTS_PER_INCH = 96
 _MARGIN = 8
 _RETRY_BELOW = 80
-"""Looking for the baseline usually helps, but fails on some short rows in Arabic or Chinese."""
-_WORD = "5"
-"""The level of words in Tesseract's table."""
-_SPELLING = {"\u200e": "", "\u200f": "", "\u0e4d\u0e32": "\u0e33", "\u00b5": "\u03bc"}
-"""It writes marks of direction, a Thai vowel in two parts, and the sign "micro" for a Greek mu."""
+"""Below this confidence, a row is retried without baseline detection.
+
+Detection usually helps, but fails on some short rows in Arabic or Chinese."""
+_WORD_LEVEL = "5"
+"""The first column of a word's row in Tesseract's TSV output."""
+_REPLACEMENTS = {"\u200e": "", "\u200f": "", "\u0e4d\u0e32": "\u0e33", "\u00b5": "\u03bc"}
+"""Tesseract emits direction marks, a Thai vowel in two parts, and the micro sign for a Greek mu."""
 
 
 class Tesseract:
-    """The protocol `OcrEngine`."""
+    """The `OcrEngine` implementation for Tesseract."""
 
     def __init__(self, deadline_ms: int, model: str = MODEL) -> None:
         self._api = PyTessBaseAPI(path=str(model_folder()), lang=model)
         self._deadline_ms = deadline_ms
-        self._is_retried = model != MODEL
-        self._is_in_pieces = model in _IN_PIECES
+        self._may_retry_raw = model != MODEL
+        self._splits_words = model in _FRAGMENTING_MODELS
 
     def lines(self, picture: Image.Image, *, is_block: bool) -> Sequence[Sequence[Found]]:
         """Return the lines, or none if the deadline passes."""
@@ -39,7 +41,7 @@ class Tesseract:
         """Return the words, or none if the deadline passes."""
         lines = self._read(ImageOps.expand(picture, (0, _MARGIN), "white"), PSM.SINGLE_LINE)
         words = [word for line in lines for word in line]
-        if self._is_retried and confidence_in(words) < _RETRY_BELOW:
+        if self._may_retry_raw and confidence_in(words) < _RETRY_BELOW:
             raw = [word for line in self._read(picture, PSM.RAW_LINE) for word in line]
             words = max(words, raw, key=confidence_in)
         return sorted(words, key=lambda word: word.box)
@@ -50,7 +52,7 @@ class Tesseract:
 
     def _read(self, picture: Image.Image, mode: PSM) -> list[list[Found]]:
         self._api.SetPageSegMode(mode)
-        # It reads doubtful lines again as white on black, which a single row never is.
+        # Tesseract retries doubtful lines as white on black, which a single row never is.
         self._api.SetVariable(
             "tessedit_do_invert", str(int(mode not in {PSM.SINGLE_LINE, PSM.RAW_LINE}))
         )
@@ -59,28 +61,33 @@ class Tesseract:
         self._api.SetSourceResolution(_DOTS_PER_INCH)
         if not self._api.Recognize(self._deadline_ms) or not self._api.GetUTF8Text().strip():
             return []
-        # The table has the letters of right-to-left words in reading order; the iterator has not.
+        # The TSV has the letters of right-to-left words in reading order; the iterator does not.
+        # Columns 2 to 4 identify the line, 6 to 9 are the box, 10 the confidence and 11 the text.
         table = (row.split("\t") for row in self._api.GetTSVText(0).split("\n"))
         pieces = iterate_level(self._api.GetIterator(), RIL.WORD)
         blanks = (piece.BlanksBeforeWord() for piece in pieces if not piece.Empty(RIL.WORD))
         lines = []
-        for _, rows in groupby((row for row in table if row[0] == _WORD), lambda row: row[2:5]):
+        for _, rows in groupby(
+            (row for row in table if row[0] == _WORD_LEVEL), lambda row: row[2:5]
+        ):
             words: list[list[Found]] = []
             for row in rows:
                 left, top, width, height = map(int, row[6:10])
                 piece = Found(
                     row[11].strip(), (left, top, left + width, top + height), float(row[10])
                 )
-                is_joined = not next(blanks) and self._is_in_pieces and words
+                is_joined = not next(blanks) and self._splits_words and words
                 words.append([*words.pop(), piece] if is_joined else [piece])
-            lines.append([word for word in map(_whole, words) if word.text])
+            lines.append([word for word in map(_join_pieces, words) if word.text])
         return [line for line in lines if line]
 
 
-def _whole(pieces: Sequence[Found]) -> Found:
+def _join_pieces(pieces: Sequence[Found]) -> Found:
     text = "".join(piece.text for piece in pieces)
-    for read, written in _SPELLING.items():
-        text = text.replace(read, written)
+    for wrong, correct in _REPLACEMENTS.items():
+        text = text.replace(wrong, correct)
     lefts, tops, rights, bottoms = zip(*(piece.box for piece in pieces), strict=True)
-    confidence = fmean([one.confidence for one in pieces], [len(one.text) or 1 for one in pieces])
+    confidence = fmean(
+        [part.confidence for part in pieces], [len(part.text) or 1 for part in pieces]
+    )
     return Found(text, (min(lefts), min(tops), max(rights), max(bottoms)), confidence)

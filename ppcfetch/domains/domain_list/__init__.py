@@ -1,9 +1,9 @@
-"""Lists of domains as people keep them: in a table, or anywhere in a text. Start at `reader`.
+"""Extract domains from a list that a user uploads or pastes. Start at `reader`.
 
-A table's column with a name like Website is taken, or else every column that consists mostly of
-domains. A cell that shows no domain gives its link. Cells, headers, headings and names of sheets
-that say client or rival set the roles. Links that a mail filter or ad server has wrapped are
-opened.
+The list may be a table or free text. In a table, a column with a name like Website is used, or else
+every column that consists mostly of domains. If a cell's text has no domain, its hyperlink is used.
+Links wrapped by a mail filter or ad server are unwrapped. Cells, headers, headings and sheet names
+can give a domain a role: client (whom the user works for) or rival.
 """
 
 from ppcfetch.domains.domain_list.free_text import COMMENT, MAX_NAME_LENGTH

@@ -1,4 +1,8 @@
-"""Find the domains in a line of text or in a cell."""
+"""Find the domains in one line or table cell of a list that a user imports.
+
+The text is split into words. Each word that resembles a domain or link becomes a `Finding`, with
+either the parsed domain or a message for the user. `reader` is the main caller.
+"""
 
 import re
 import unicodedata
@@ -12,7 +16,7 @@ from ppcfetch.words import _
 
 COMMENT = "#"
 MAX_NAME_LENGTH = 40
-"""Of text that is quoted in a sentence."""
+"""The maximum length of user input quoted in a message."""
 MAX_LINK_LENGTH = 8192
 PLATFORMS = frozenset(
     f"{name}.com"
@@ -21,13 +25,13 @@ PLATFORMS = frozenset(
 """Sites with pages about companies."""
 
 _DOTS = ".\u3002\uff0e\uff61"
-_DOT = re.compile(f"[{_DOTS}]")
-_ENDING = re.compile(rf"[{_DOTS}](?:[^\W\d_]|\ufffd)[^\s{_DOTS}]|://")
-"""What a domain or a link has, and neither 1.2M nor e.g. has."""
-_WORD = re.compile(
+_DOT_PATTERN = re.compile(f"[{_DOTS}]")
+_DOMAIN_HINT = re.compile(rf"[{_DOTS}](?:[^\W\d_]|\ufffd)[^\s{_DOTS}]|://")
+"""Matches a plausible top-level domain or "://", but neither "1.2M" nor "e.g."."""
+_WORD_PATTERN = re.compile(
     r'[^\s,;|<>"()\[\]{}“”„«»—•→\u3001\u300c-\u3011\uff01\uff08\uff09\uff0c\uff1a\uff1b\uff1f]+'
 )
-_LABEL = re.compile(r"\A(?:[^/?]*?(?=https?://)|[^./@]*[:=](?!/))", re.IGNORECASE)
+_LABEL_PATTERN = re.compile(r"\A(?:[^/?]*?(?=https?://)|[^./@]*[:=](?!/))", re.IGNORECASE)
 """What is written before a domain without a space, as in Shop:a.example."""
 _UNSPACED = "\u0e00-\u0e7f\u3040-\u30ff\u3400-\u9fff\uac00-\ud7af"
 """Scripts that need no space between a word and a domain."""
@@ -35,96 +39,103 @@ _UNSPACED_SENTENCE = re.compile(rf"\.[a-zA-Z]{{2,63}}[\u3001\u3002\uff0c{_UNSPAC
 _UNSPACED_EDGE = re.compile(
     rf"(?<=[{_UNSPACED}])(?=[a-zA-Z0-9])|(?<=[a-zA-Z0-9/])(?=[{_UNSPACED}])|\u3002"
 )
-_JOINED = re.compile(r"(\.[a-z]{2,63})(?:[&+…]|\.{3})(?=[\w-]{1,63}\.[a-z]{2})")
-_TORN = re.compile(r"(?:https?://)?(?:www\.)?[a-z][a-z0-9-]* (?!www\.)[a-z0-9.-]+")
+_JOINED_DOMAINS_PATTERN = re.compile(r"(\.[a-z]{2,63})(?:[&+…]|\.{3})(?=[\w-]{1,63}\.[a-z]{2})")
+"""Two domains without a space between them, as in "a.example&b.example"."""
+_SPLIT_NAME_PATTERN = re.compile(r"(?:https?://)?(?:www\.)?[a-z][a-z0-9-]* (?!www\.)[a-z0-9.-]+")
+"""A domain that may contain an accidental space, as in "oak shop.example"."""
 _PROSE = re.compile(r"[^\W\d_]+\.[A-Z][a-z]+|[\w-]+\.(?:zip|mov)")
-"""In a sentence, this is more often a missing space or a file than a domain."""
-_SHORT_LINK = re.compile(r"(?:https?://)?[\w.-]+/(?=\w*?[a-z0-9][A-Z])(?=\w*[a-z])\w{4,14}")
-"""A path that is a random code, at a shortener that we do not know."""
-_COMMENT = re.compile(r"(?:\A|(?<=\s))#(?!\d+[.:)]?(?:\s|\Z)|N/A|DIV/0!|[A-Z]+[!?])")
+"""In a sentence, "sale.Shop" is probably a missing space, and "list.zip" a file."""
+_SHORT_LINK_PATTERN = re.compile(r"(?:https?://)?[\w.-]+/(?=\w*?[a-z0-9][A-Z])(?=\w*[a-z])\w{4,14}")
+"""A link whose path is a random code, such as "/x7Kq2", which suggests an unknown URL shortener."""
+_COMMENT_PATTERN = re.compile(r"(?:\A|(?<=\s))#(?!\d+[.:)]?(?:\s|\Z)|N/A|DIV/0!|[A-Z]+[!?])")
 """Neither a rank such as #1 nor a spreadsheet's #N/A begins a comment."""
 
 
 @dataclass(frozen=True, slots=True)
 class Finding:
-    """A word that looks like a domain: the domain, or why it is refused."""
+    """A word that looks like a domain, with the parsed domain or the reason for rejecting it."""
 
     word: str
     domain: DomainName | None = None
     reason: str | None = None
     unless_stored: DomainName | None = None
-    """The name, if only its ending speaks against it."""
+    """A name rejected only for its unknown top-level domain; accepted if it is already stored."""
     is_rival: bool | None = None
+    """True for a rival, False for the user's client, None if the list does not say."""
 
 
 def find(text: str) -> Iterator[Finding]:
     """Yield everything that looks like a domain or a link."""
     if not may_have_domain(text):
         return
-    every = words(text)
-    is_sentence = len(every) > 2 and not all(map(_DOT.search, every))  # noqa: PLR2004
-    for written in every:
-        word = _bare(written) if _ENDING.search(written) else ""
-        if not _ENDING.search(word):
+    tokens = words(text)
+    is_sentence = len(tokens) > 2 and not all(map(_DOT_PATTERN.search, tokens))  # noqa: PLR2004
+    for token in tokens:
+        word = _trim(token) if _DOMAIN_HINT.search(token) else ""
+        if not _DOMAIN_HINT.search(word):
             continue
-        found = _read(word)
-        if found.domain and is_sentence and word[0].islower() and _PROSE.fullmatch(word):
-            sentence = _("“{}” looks like part of a sentence. If it is a domain, write https://{}.")
-            found = Finding(word, reason=sentence.format(short(word), found.domain))
-        yield found
-        if found.domain and "/" in word and "//" not in word:
-            yield from _after_slash(word)
+        result = _parse_word(word)
+        if result.domain and is_sentence and word[0].islower() and _PROSE.fullmatch(word):
+            message = _("“{}” looks like part of a sentence. If it is a domain, write https://{}.")
+            result = Finding(word, reason=message.format(short(word), result.domain))
+        yield result
+        if result.domain and "/" in word and "//" not in word:
+            yield from _second_domain_warning(word)
 
 
 def domains_in(text: str) -> Sequence[DomainName]:
     """Return the domains of a text."""
-    return [found.domain for found in find(text) if found.domain]
+    return [result.domain for result in find(text) if result.domain]
 
 
 def may_be_misread(text: str, found: Finding) -> bool:
-    """Return whether a domain is that of a profile or a short link, or part of a torn name."""
+    """Return whether the domain came from a social profile, a short link or a split name."""
     if found.domain is None:
         return False
     if found.domain.name in PLATFORMS:
         return f"{found.domain}/" in found.word
-    if _SHORT_LINK.fullmatch(found.word):
+    if _SHORT_LINK_PATTERN.fullmatch(found.word):
         return True
-    return len(text) < MAX_LENGTH and bool(_TORN.fullmatch(text.strip()))
+    return len(text) < MAX_LENGTH and bool(_SPLIT_NAME_PATTERN.fullmatch(text.strip()))
 
 
 def other_site_in(found: Finding) -> DomainName | None:
-    """Return a second site that a link names, where a redirect that we do not know may lead."""
-    others = (_read(address).domain for address in carried(found.word)) if found.domain else ()
-    return next((other for other in others if other not in {None, found.domain}), None)
+    """Return another domain embedded in a link, which may be an unknown redirect's destination."""
+    domains = (_parse_word(url).domain for url in carried(found.word)) if found.domain else ()
+    return next((site for site in domains if site not in {None, found.domain}), None)
 
 
 def may_have_domain(text: str) -> bool:
     """Return False quickly for most texts without a domain."""
-    return bool(_ENDING.search(text)) or "[.]" in text
+    return bool(_DOMAIN_HINT.search(text)) or "[.]" in text
 
 
 def words(text: str) -> Sequence[str]:
     """Return the parts of a text between spaces, brackets and separators."""
     if not text.isascii() and _UNSPACED_SENTENCE.search(text):
         text = _UNSPACED_EDGE.sub(" ", text)
-    return _WORD.findall(_JOINED.sub(r"\1 ", text.replace("[.]", ".")))
+    return _WORD_PATTERN.findall(_JOINED_DOMAINS_PATTERN.sub(r"\1 ", text.replace("[.]", ".")))
 
 
 def count_dotted(text: str) -> int:
-    """Return how many words have a dot or are links: those take time to read."""
-    return sum(1 for word in words(text) if _DOT.search(word) or "://" in word)
+    """Count the words that have a dot or are links, which are the slow ones to parse."""
+    return sum(1 for word in words(text) if _DOT_PATTERN.search(word) or "://" in word)
 
 
 def nothing_in(text: str) -> Finding:
-    """Return why a text without any finding is no domain."""
-    if len(text.split()) == 1 and (found := _read(text.strip())).reason and _DOT.search(text):
-        return found
+    """Return a rejection, with its reason, for a text in which `find` found nothing."""
+    if (
+        len(text.split()) == 1
+        and (result := _parse_word(text.strip())).reason
+        and _DOT_PATTERN.search(text)
+    ):
+        return result
     return Finding(text, reason=_("There is no domain in “{}”.").format(short(text.strip())))
 
 
 def is_comment(text: str) -> bool:
     """Return whether a whole line is a comment."""
-    return bool(_COMMENT.match(text.lstrip()))
+    return bool(_COMMENT_PATTERN.match(text.lstrip()))
 
 
 def split_comment(text: str) -> tuple[str, str]:
@@ -133,35 +144,35 @@ def split_comment(text: str) -> tuple[str, str]:
         return text, ""
     if is_comment(text):
         return "", text
-    domain = _ENDING.search(text)
-    mark = domain and _COMMENT.search(text, domain.end())
-    return (text[: mark.start()], text[mark.start() :]) if mark else (text, "")
+    domain = _DOMAIN_HINT.search(text)
+    match = domain and _COMMENT_PATTERN.search(text, domain.end())
+    return (text[: match.start()], text[match.start() :]) if match else (text, "")
 
 
 def short(text: str) -> str:
-    """Return a text that fits into a sentence and cannot disturb it."""
+    """Truncate a text and blank its unprintable characters, for quoting in a message."""
     plain = "".join(char if char.isprintable() else " " for char in text[: MAX_NAME_LENGTH + 1])
     return plain if len(plain) <= MAX_NAME_LENGTH else plain[: MAX_NAME_LENGTH - 1] + "…"
 
 
-def _bare(word: str) -> str:
+def _trim(word: str) -> str:
     """Return a word without bullets, labels and punctuation around it."""
     word = word[:MAX_LINK_LENGTH]
     if ":" in word or "=" in word:
-        word = _LABEL.sub("", word)
+        word = _LABEL_PATTERN.sub("", word)
     start, end = 0, len(word)
     while start < end and not (word[start].isalnum() or word[start] in "@\ufffd"):
         start += 1
-    while end > start and not _can_end(word[end - 1]):
+    while end > start and not _can_end_domain(word[end - 1]):
         end -= 1
     return word[start:end].removesuffix("'s").removesuffix("’s")
 
 
-def _can_end(char: str) -> bool:
+def _can_end_domain(char: str) -> bool:
     return char.isalnum() or char in "…\ufffd" or unicodedata.category(char) in {"Mc", "Mn"}
 
 
-def _read(word: str) -> Finding:
+def _parse_word(word: str) -> Finding:
     try:
         is_long_link = len(word) > MAX_LENGTH and "://" in word
         link = unwrapped(word[:MAX_LINK_LENGTH])[:MAX_LENGTH] if is_long_link else word
@@ -170,15 +181,15 @@ def _read(word: str) -> Finding:
         return Finding(word, reason=str(invalid))
     if domain.has_real_ending:
         return Finding(word, domain)
-    sentence = _("“{}” is not a domain: there is no ending .{}.")
+    message = _("“{}” is not a domain: there is no ending .{}.")
     name = domain.title or domain.name
-    reason = sentence.format(short(name), short(name.rpartition(".")[2]))
+    reason = message.format(short(name), short(name.rpartition(".")[2]))
     return Finding(word, reason=reason, unless_stored=domain)
 
 
-def _after_slash(word: str) -> Iterator[Finding]:
-    """Report the second name in a.example/b.example, which may as well be a page."""
+def _second_domain_warning(word: str) -> Iterator[Finding]:
+    """Report the second name in "a.example/b.example", which may be a path or a domain."""
     first, second = word.split("/", 2)[:2]
-    if _ENDING.search(second) and _read(second).domain:
-        sentence = _("“{}” was read as a page of {}. If it is a domain, put a space before it.")
-        yield Finding(second, reason=sentence.format(short(second), short(first)))
+    if _DOMAIN_HINT.search(second) and _parse_word(second).domain:
+        message = _("“{}” was read as a page of {}. If it is a domain, put a space before it.")
+        yield Finding(second, reason=message.format(short(second), short(first)))

@@ -1,4 +1,9 @@
-"""Read a list entry by entry, and account for everything that is left out."""
+"""Parse a user's list of domains entry by entry, and report everything that is left out.
+
+The site and the import command use `DomainList` for uploaded files and pasted text. `sources`
+detects the file's format, `free_text` finds the domains, and `role_reader` decides whether each is
+a client (whom the user works for) or a rival.
+"""
 
 import re
 from collections import Counter
@@ -19,21 +24,22 @@ from ppcfetch.domains.list_text import WINDOWS, NotText, TextLines
 from ppcfetch.words import _, number, plural
 
 EVERYTHING = "*"
-"""In place of a column's name: every domain, wherever it is."""
+"""A column name that selects all columns."""
 MAX_NAMES = 8
-"""Columns or domains that a sentence names."""
+"""The maximum number of columns or domains named in one message."""
 MAX_COLUMNS = 50
-"""Of a table, that are offered."""
+"""The maximum number of a table's columns that the user can choose from."""
 BATCH = 500
 
 Stored = Callable[[Sequence[DomainName]], Collection[DomainName]]
-"""Returns those of the domains that are already stored."""
-_Found = Iterator[tuple[int, Finding]]
+"""A function that filters domains to those already stored."""
+_Results = Iterator[tuple[int, Finding]]
+"""Domain candidates with their line numbers."""
 _ASCII_WORD = re.compile(r'[^ \t,;|/"]+')
 
 
 class TooManyCells(NotText):
-    """There is more to look at than was allowed."""
+    """The list has more names and links than the caller's limit."""
 
 
 class UnknownColumn(ValueError):
@@ -42,7 +48,7 @@ class UnknownColumn(ValueError):
 
 @dataclass(frozen=True, slots=True)
 class Entry:
-    """Something in a list that should be a domain: the domain, or the reason why it is none."""
+    """One item of a list: a domain, or the reason why the item was rejected."""
 
     line: int
     domain: DomainName | None
@@ -53,21 +59,21 @@ class Entry:
 
 @dataclass(frozen=True, slots=True)
 class Column:
-    """A column that was read, or that has domains as well."""
+    """A column that was read (`taken`), or a skipped column that also contains domains."""
 
     name: str
-    """As it can be asked for."""
+    """The name that selects this column in `DomainList`."""
     taken: bool
     domains: int
-    """Each counted as often as it is there."""
+    """The number of domains, including duplicates."""
     example: str
 
 
 class DomainList:
     """The entries of a list. Iterate over it once; then see `description`, `columns`, `notes`.
 
-    Of a table the columns with the domains are read, of free text every domain.
-    Raises: UnknownColumn if a wanted column is missing; NotText.
+    In a table only the domain columns are read; in free text every domain is.
+    Raises: UnknownColumn if a requested column is missing; NotText.
     """
 
     def __init__(
@@ -79,230 +85,232 @@ class DomainList:
         most: float = inf,
         stored: Stored = lambda _domains: (),
     ) -> None:
-        """Take a file that is open for reading. `is_utf8` is as in `TextLines`.
+        """Wrap an open binary file. `is_utf8` rules out the encoding Windows-1252.
 
-        Columns are wanted by name or by number. Of `most` words it is found out whether they are
-        domains; with more, TooManyCells is raised. What is `stored` needs no real ending.
+        `column` selects columns by name or number. More than `most` domain-like words raise
+        TooManyCells. A domain with an unknown top-level domain is accepted if `stored` returns it.
         """
         self.text = TextLines(source, is_utf8=is_utf8)
         self.stored = stored
         self.columns: list[Column] = []
-        self._wanted = [column] if isinstance(column, str) else list(column or ())
-        self._most = self._left = most
+        self._requested = [column] if isinstance(column, str) else list(column or ())
+        self._max_words = self._words_left = most
         self._source = Source()
-        self._guessed: dict[str, None] = {}
-        self._doubts: list[str] = []
-        self._commented = 0
-        self._rivals = 0
+        self._guessed_names: dict[str, None] = {}
+        self._warnings: list[str] = []
+        self._commented_count = 0
+        self._rival_count = 0
         self._roles = RoleReader()
 
     def __iter__(self) -> Iterator[Entry]:
         """Yield the entries, without empty lines and comments."""
-        self._source = open_source(self.text, self._wanted)
-        found = self._in_tables() if self._source.tables else self._in_lines()
-        while batch := list(islice(found, BATCH)):
-            doubtful = [one.unless_stored for _line, one in batch if one.unless_stored]
-            known = self.stored(doubtful) if doubtful else ()
-            for line, one in batch:
-                entry = Entry(line, one.domain, one.reason, one.is_rival)
-                if one.unless_stored and one.unless_stored in known:
-                    entry = Entry(line, one.unless_stored, None, one.is_rival)
-                self._rivals += bool(entry.domain and entry.is_rival)
+        self._source = open_source(self.text, self._requested)
+        results = self._scan_tables() if self._source.tables else self._scan_lines()
+        while batch := list(islice(results, BATCH)):
+            unknown_tlds = [item.unless_stored for _line, item in batch if item.unless_stored]
+            stored_domains = self.stored(unknown_tlds) if unknown_tlds else ()
+            for line, item in batch:
+                entry = Entry(line, item.domain, item.reason, item.is_rival)
+                if item.unless_stored and item.unless_stored in stored_domains:
+                    entry = Entry(line, item.unless_stored, None, item.is_rival)
+                self._rival_count += bool(entry.domain and entry.is_rival)
                 yield entry
 
     @property
     def description(self) -> str:
-        """What the list was taken for."""
+        """The detected format and the columns used, as text for the user."""
         source = self._source
         kind = source.kind or _("{} text").format(self.text.encoding)
-        names = [one.name for one in self.columns if one.taken]
+        names = [column.name for column in self.columns if column.taken]
         if source.heading:
             names = [short(source.heading[1][0].strip())]
         if not names:
             return _("{} without the name of a column").format(kind)
-        words = _("{} with the columns {}") if names[1:] else _("{} with the column {}")
-        said = words.format(kind, _quoted(names))
+        template = _("{} with the columns {}") if names[1:] else _("{} with the column {}")
+        summary = template.format(kind, _quote_names(names))
         if source.separator is None or source.kind:
-            return said
-        separator = SEPARATORS.get(source.separator) or _quoted([source.separator])
-        return _("{}, separated by {}").format(said, separator)
+            return summary
+        separator = SEPARATORS.get(source.separator) or _quote_names([source.separator])
+        return _("{}, separated by {}").format(summary, separator)
 
     @property
     def beginning(self) -> str:
-        """The first lines, for people who wonder why nothing was understood."""
+        """The first lines, quoted, to show to the user when no domain was found."""
         return " / ".join(f"“{short(text)}”" for text in self._source.beginning)
 
     @property
     def notes(self) -> Sequence[str]:
-        """What people should check, apart from refused entries and other columns."""
-        notes = self._doubts[:MAX_NAMES]
-        if self._doubts[MAX_NAMES:]:
+        """Warnings for the user, other than rejected entries and skipped columns."""
+        notes = self._warnings[:MAX_NAMES]
+        if self._warnings[MAX_NAMES:]:
             notes.append(_("There are more such lines."))
         notes += self._roles.notes
-        if self._rivals:
+        if self._rival_count:
             notes.append(
                 plural(
-                    self._rivals,
+                    self._rival_count,
                     "The table calls {} entry a rival.",
                     "The table calls {} entries rivals.",
                 )
             )
         if self._source.attachments:
-            sentence = _("Attachments are not read. If there are domains in {}, import that too.")
-            notes.append(sentence.format(_quoted(self._source.attachments)))
-        if self._guessed:
-            sentence = _(
+            message = _("Attachments are not read. If there are domains in {}, import that too.")
+            notes.append(message.format(_quote_names(self._source.attachments)))
+        if self._guessed_names:
+            message = _(
                 "The file does not name its encoding, so {} was guessed. Check the spelling of {};"
                 " if it is wrong, save the list as UTF-8."
             )
-            notes.append(sentence.format(WINDOWS, _quoted([*self._guessed])))
-        if self._commented:
+            notes.append(message.format(WINDOWS, _quote_names([*self._guessed_names])))
+        if self._commented_count:
             notes.append(
                 plural(
-                    self._commented,
+                    self._commented_count,
                     "{} domain is left out because it is in a comment, after #.",
                     "{} domains are left out because they are in comments, after #.",
                 )
             )
         return notes
 
-    def _in_lines(self) -> _Found:
+    def _scan_lines(self) -> _Results:
         heading, names = self._source.heading or (0, ())
-        for name in self._wanted:
+        for name in self._requested:
             if name not in {EVERYTHING, "1"} and folded(name) not in map(folded, names):
-                raise _unknown(name, names or self._source.beginning[:1])
+                raise _unknown_column_error(name, names or self._source.beginning[:1])
         for line, text in self._source.lines:
             if text and not self._roles.take_heading(line, text) and line != heading:
-                yield from self._in_free_text(line, text, needs_domain=line > heading)
+                yield from self._scan_line(line, text, needs_domain=line > heading)
 
-    def _in_tables(self) -> _Found:
+    def _scan_tables(self) -> _Results:
         tables = self._source.tables
-        for table, chosen in zip(tables, _chosen(tables, self._wanted), strict=True):
-            seen = _Seen()
-            self._roles.begin_table(table, is_read=chosen is None or bool(chosen))
+        for table, selected in zip(tables, _select_columns(tables, self._requested), strict=True):
+            tally = _Seen()
+            self._roles.begin_table(table, is_read=selected is None or bool(selected))
             for row in table.rows:
-                yield from self._in_row(row, table, chosen, seen)
-            places = sorted({*(chosen or ()), *seen.counts})[:MAX_COLUMNS]
+                yield from self._scan_row(row, table, selected, tally)
+            indexes = sorted({*(selected or ()), *tally.counts})[:MAX_COLUMNS]
             self.columns += [
                 Column(
-                    _label(table, place),
-                    taken=chosen is None or place in chosen,
-                    domains=seen.counts[place],
-                    example=seen.examples.get(place, ""),
+                    _column_label(table, index),
+                    taken=selected is None or index in selected,
+                    domains=tally.counts[index],
+                    example=tally.examples.get(index, ""),
                 )
-                for place in places
+                for index in indexes
             ]
 
-    def _in_row(
-        self, row: Row, table: Table, chosen: Collection[int] | None, seen: "_Seen"
-    ) -> _Found:
+    def _scan_row(
+        self, row: Row, table: Table, selected: Collection[int] | None, tally: "_Seen"
+    ) -> _Results:
+        """Yield a row's domains and rejections. `selected` has column indexes, or None for all."""
         (line, cells), layout = row, table.layout
         header = layout.header[0] if layout.header else -1
-        is_read = chosen is None or bool(chosen)
-        is_strict = chosen is not None and (layout.is_named or bool(self._wanted))
+        is_read = selected is None or bool(selected)
+        # Strict means that the header or the user named the column, so it is not a guess.
+        is_strict = selected is not None and (layout.is_named or bool(self._requested))
         if line == header or cells == layout.names:
             return
         if is_read and self._roles.take_heading(line, " ".join(cells), is_title=line < header):
             return
         if free_text.is_comment(cells[0]):
-            self._commented += len(self._domains(" ".join(cells)))
-        elif is_read and line < header and (is_strict or (chosen and layout.is_regular)):
+            self._commented_count += len(self._domains(" ".join(cells)))
+        elif is_read and line < header and (is_strict or (selected and layout.is_regular)):
             for domain in self._domains(" ".join(cells)):
                 reason = _("{} stands above the header of the table.").format(domain.unicode)
                 yield line, Finding(domain.name, reason=reason)
         elif is_read and not is_strict and self._source.separator and len(cells) != layout.width:
-            yield from self._in_free_text(line, " ".join(cells), needs_domain=line > header)
+            yield from self._scan_line(line, " ".join(cells), needs_domain=line > header)
         else:
-            found = list(self._in_cells(row, layout, chosen, seen))
+            results = list(self._scan_cells(row, layout, selected, tally))
             if is_read and not is_strict and not layout.header:
-                found += _mistyped(row, chosen or range(len(cells)))
-            yield from found
-            if is_read and not found and line > header:
-                yield line, self._missing(cells, chosen or ())
+                results += _rejections_in_other_cells(row, selected or range(len(cells)))
+            yield from results
+            if is_read and not results and line > header:
+                yield line, self._explain_no_domain(cells, selected or ())
 
-    def _in_cells(
-        self, row: Row, layout: Layout, chosen: Collection[int] | None, seen: "_Seen"
-    ) -> _Found:
+    def _scan_cells(
+        self, row: Row, layout: Layout, selected: Collection[int] | None, tally: "_Seen"
+    ) -> _Results:
         line, cells = row
-        is_read = chosen is None or bool(chosen)
+        is_read = selected is None or bool(selected)
         has_role = is_read and any(map(free_text.may_have_domain, cells))
-        of_row = self._roles.of_row(line, cells, layout) if has_role else None
-        step = int(self._source.separator is not None)  # rows of a workbook are not lines
-        for place, cell in enumerate(cells):
+        row_role = self._roles.of_row(line, cells, layout) if has_role else None
+        step = int(self._source.separator is not None)  # only CSV counts line breaks in cells
+        for index, cell in enumerate(cells):
             if not cell:
                 continue
-            if chosen is None or place in chosen:
-                is_rival = self._roles.of_cell(place, layout, of_row=of_row)
-                for below, text in enumerate(cell.split("\n")):
-                    for at, one in self._in_text(line + below * step, text, needs_domain=False):
-                        seen.add(place, [one.domain] if one.domain else ())
-                        yield at, one if is_rival is None else replace(one, is_rival=is_rival)
+            if selected is None or index in selected:
+                is_rival = self._roles.of_cell(index, layout, of_row=row_role)
+                for n, text in enumerate(cell.split("\n")):
+                    for line_no, item in self._scan_text(line + n * step, text, needs_domain=False):
+                        tally.add(index, [item.domain] if item.domain else ())
+                        yield (
+                            line_no,
+                            item if is_rival is None else replace(item, is_rival=is_rival),
+                        )
             else:
-                seen.add(place, self._domains(cell))
+                tally.add(index, self._domains(cell))
             line += cell.count("\n") * step
 
-    def _missing(self, cells: Sequence[str], chosen: Collection[int]) -> Finding:
-        """Return why a row gave nothing."""
-        text = " ".join(cell for place, cell in enumerate(cells) if place in chosen).strip()
+    def _explain_no_domain(self, cells: Sequence[str], chosen: Collection[int]) -> Finding:
+        text = " ".join(cell for index, cell in enumerate(cells) if index in chosen).strip()
         reason = free_text.nothing_in(text).reason if text else None
         if others := free_text.domains_in(" ".join(cells)):
             elsewhere = _("{} is in another column.").format(others[0].unicode)
             reason = f"{reason or _('The cell is empty.')} {elsewhere}"
         return Finding("", reason=reason or _("There is no domain on this line."))
 
-    def _in_free_text(self, line: int, text: str, *, needs_domain: bool) -> _Found:
+    def _scan_line(self, line: int, text: str, *, needs_domain: bool) -> _Results:
         is_rival = None if free_text.is_comment(text) else self._roles.of_line(line, text)
-        for at, one in self._in_text(line, text, needs_domain=needs_domain):
-            yield at, one if is_rival is None else replace(one, is_rival=is_rival)
+        for line_no, item in self._scan_text(line, text, needs_domain=needs_domain):
+            yield line_no, item if is_rival is None else replace(item, is_rival=is_rival)
 
-    def _in_text(self, line: int, text: str, *, needs_domain: bool) -> _Found:
+    def _scan_text(self, line: int, text: str, *, needs_domain: bool) -> _Results:
         text, comment = free_text.split_comment(text)
         if comment:
-            self._commented += len(self._domains(comment))
-        self._spend(text)
+            self._commented_count += len(self._domains(comment))
+        self._enforce_word_limit(text)
         if self.text.encoding == WINDOWS and not text.isascii():
-            self._note_guess(text)
-        for found in free_text.find(text):
+            self._record_guessed_names(text)
+        for item in free_text.find(text):
             needs_domain = False
-            if len(self._doubts) <= MAX_NAMES:
-                self._note_doubt(line, text, found)
-            if "\ufffd" in found.word and found.reason and (byte := self.text.wrong_byte(line)):
-                sentence = _("Byte {} of the file is not {}: save the list as UTF-8.")
-                yield line, Finding("", reason=sentence.format(number(byte), self.text.encoding))
+            if len(self._warnings) <= MAX_NAMES:
+                self._warn_if_misread(line, text, item)
+            if "\ufffd" in item.word and item.reason and (byte := self.text.wrong_byte(line)):
+                message = _("Byte {} of the file is not {}: save the list as UTF-8.")
+                yield line, Finding("", reason=message.format(number(byte), self.text.encoding))
             else:
-                yield line, found
+                yield line, item
         if needs_domain and any(char.isalnum() for char in text):
             yield line, free_text.nothing_in(text)
 
-    def _note_doubt(self, line: int, text: str, found: Finding) -> None:
-        if other := free_text.other_site_in(found):
-            doubt = _("Check line {}: a link was read as {}, but may lead on to {}.")
-            self._doubts.append(doubt.format(number(line), found.domain, other))
-        elif free_text.may_be_misread(text, found):
-            doubt = _("Check line {}: “{}” was read as {}.")
-            self._doubts.append(doubt.format(number(line), short(text.strip()), found.domain))
+    def _warn_if_misread(self, line: int, text: str, item: Finding) -> None:
+        if other := free_text.other_site_in(item):
+            warning = _("Check line {}: a link was read as {}, but may lead on to {}.")
+            self._warnings.append(warning.format(number(line), item.domain, other))
+        elif free_text.may_be_misread(text, item):
+            warning = _("Check line {}: “{}” was read as {}.")
+            self._warnings.append(warning.format(number(line), short(text.strip()), item.domain))
 
-    def _note_guess(self, text: str) -> None:
-        """Keep names with a guessed character, also one that was taken for punctuation."""
+    def _record_guessed_names(self, text: str) -> None:
+        """Record names that depend on the guessed encoding, even through apparent punctuation."""
         for word in _ASCII_WORD.findall(text):
             is_guessed = not word.isascii() and free_text.may_have_domain(word)
-            if is_guessed and len(self._guessed) <= MAX_NAMES:
-                self._guessed[short(word)] = None
+            if is_guessed and len(self._guessed_names) <= MAX_NAMES:
+                self._guessed_names[short(word)] = None
 
     def _domains(self, text: str) -> Sequence[DomainName]:
         if not free_text.may_have_domain(text):
             return ()
-        self._spend(text)
+        self._enforce_word_limit(text)
         return free_text.domains_in(text)
 
-    def _spend(self, text: str) -> None:
-        if self._left != inf:
-            self._left -= free_text.count_dotted(text)
-        if self._left < 0:
-            sentence = _(
-                "A list can have at most {} names and links. Please keep only the domains."
-            )
-            raise TooManyCells(sentence.format(number(int(self._most))))
+    def _enforce_word_limit(self, text: str) -> None:
+        if self._words_left != inf:
+            self._words_left -= free_text.count_dotted(text)
+        if self._words_left < 0:
+            message = _("A list can have at most {} names and links. Please keep only the domains.")
+            raise TooManyCells(message.format(number(int(self._max_words))))
 
 
 class _Seen:
@@ -312,48 +320,50 @@ class _Seen:
         self.counts: Counter[int] = Counter()
         self.examples: dict[int, str] = {}
 
-    def add(self, place: int, domains: Sequence[DomainName]) -> None:
+    def add(self, index: int, domains: Sequence[DomainName]) -> None:
         if domains:
-            self.counts[place] += len(domains)
-            if place not in self.examples:
-                self.examples[place] = domains[0].unicode
+            self.counts[index] += len(domains)
+            if index not in self.examples:
+                self.examples[index] = domains[0].unicode
 
 
-def _chosen(tables: Sequence[Table], wanted: Sequence[str]) -> Sequence[Collection[int] | None]:
-    """Return the places to read in each table, None for all. Raises: UnknownColumn."""
-    if EVERYTHING in wanted:
+def _select_columns(
+    tables: Sequence[Table], requested: Sequence[str]
+) -> Sequence[Collection[int] | None]:
+    """Return the column indexes to read in each table, None for all. Raises: UnknownColumn."""
+    if EVERYTHING in requested:
         return [None] * len(tables)
-    if not wanted:
+    if not requested:
         return [tables[0].layout.chosen or None, *[()] * len(tables[1:])]
-    chosen: list[set[int]] = [set() for _table in tables]
-    for name in wanted:
-        for table, places in zip(tables, chosen, strict=True):
-            place = table.layout.place_of(name.removeprefix(f"{table.sheet}!"))
-            if place is not None:
-                places.add(place)
+    selected: list[set[int]] = [set() for _table in tables]
+    for name in requested:
+        for table, indexes in zip(tables, selected, strict=True):
+            index = table.layout.place_of(name.removeprefix(f"{table.sheet}!"))
+            if index is not None:
+                indexes.add(index)
                 break
         else:
-            raise _unknown(name, tables[0].layout.names)
-    return chosen
+            raise _unknown_column_error(name, tables[0].layout.names)
+    return selected
 
 
-def _mistyped(row: Row, chosen: Collection[int]) -> _Found:
-    """Yield what is refused in the other cells: without a header, it may be meant as well."""
+def _rejections_in_other_cells(row: Row, selected: Collection[int]) -> _Results:
+    """Yield invalid domains in unselected cells: without a header, they may be mistyped entries."""
     line, cells = row
-    others = " ".join(cell for place, cell in enumerate(cells) if place not in chosen)
-    return ((line, found) for found in free_text.find(others) if found.reason)
+    others = " ".join(cell for index, cell in enumerate(cells) if index not in selected)
+    return ((line, item) for item in free_text.find(others) if item.reason)
 
 
-def _label(table: Table, place: int) -> str:
-    name = table.layout.name_of(place)
+def _column_label(table: Table, index: int) -> str:
+    name = table.layout.name_of(index)
     return f"{table.sheet}!{name}" if table.sheet else name
 
 
-def _unknown(name: str, names: Iterable[str]) -> UnknownColumn:
-    shown = ", ".join(short(one.strip()) for one in islice(names, MAX_NAMES))
-    return UnknownColumn(f"no column {name!r}; the first line has: {shown or 'no names'}")
+def _unknown_column_error(name: str, names: Iterable[str]) -> UnknownColumn:
+    headers = ", ".join(short(header.strip()) for header in islice(names, MAX_NAMES))
+    return UnknownColumn(f"no column {name!r}; the first line has: {headers or 'no names'}")
 
 
-def _quoted(names: Sequence[str]) -> str:
-    shown = ", ".join(f"“{name}”" for name in names[:MAX_NAMES])
-    return f"{shown}, …" if names[MAX_NAMES:] else shown
+def _quote_names(names: Sequence[str]) -> str:
+    quoted = ", ".join(f"“{name}”" for name in names[:MAX_NAMES])
+    return f"{quoted}, …" if names[MAX_NAMES:] else quoted

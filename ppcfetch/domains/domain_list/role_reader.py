@@ -1,8 +1,12 @@
-"""Give the domains of a list their roles, and note every sign of a rival that was not understood.
+"""Decide whether each domain in an imported list is a client (whom the user works for) or a rival.
 
-A row's own cells count first, then the heading of its section, the header of its column, and the
-title or the name of its sheet. Only the header of one among several columns of domains overrules
-the row. Wherever rivals may or may not end, a note names the line.
+`reader` passes in the lines in order. A role is True for a rival, False for a client, and None if
+unknown. In order of precedence it comes from the row's own cells, the heading of its section (such
+as "Competitors"), its column's header, and the title or sheet name. Exception: if several domain
+columns differ in role, as in "Website, Competitor URL", a header overrides the row.
+
+The user is warned about any role word that was not understood, and wherever it is unclear whether a
+section of rivals has ended.
 """
 
 import re
@@ -25,198 +29,210 @@ from ppcfetch.domains.domain_list.sources import Table
 from ppcfetch.domains.domain_list.table import HEADERS, MAX_HEADER_WORDS, MAX_JUDGED, Layout, folded
 from ppcfetch.words import _, number
 
-_MAX_DOUBTS = 8
+_MAX_WARNINGS = 8
 _COLON = re.compile(":(?!//)")
 _POSSESSIVE = re.compile(r"\.\w+['’]s\b")
 _JOINER = re.compile(r"[\W\d]*+(?:and|main|direct|indirect|local|new|\w)?\W*", re.IGNORECASE)
-_NOBODY = frozenset("-–—/?")
-"""What people write into a form's field that they leave empty."""
-_UNUSED = _("Check {}: “{}” may name a role, but was not understood.")
+"""A word or symbol that only connects the items of an enumeration."""
+_EMPTY_FIELD_VALUES = frozenset("-–—/?")
+"""Placeholders that mean "none" in a filled-in form."""
+_UNCLEAR_ROLE = _("Check {}: “{}” may name a role, but was not understood.")
 
 
 class RoleReader:
-    """Follows a list from top to bottom. A role is True for a rival and False for a client."""
+    """Tracks the current title and section while a list is read from top to bottom."""
 
     def __init__(self) -> None:
-        self._doubts: dict[str, str] = {}
+        self._warnings: dict[str, str] = {}
         self._section: Section | None = None
-        self._ended: int | None = None
+        self._ended_section: int | None = None
         """The first line of a section of rivals that has just ended."""
         self._last_line, self._spacing = 0, 1
-        self._title: bool | None = None
+        self._title_role: bool | None = None
 
     @property
     def notes(self) -> Sequence[str]:
-        """What people should check."""
-        return [*self._doubts.values()]
+        """The warnings to show to the user."""
+        return [*self._warnings.values()]
 
     def begin_table(self, table: Table, *, is_read: bool) -> None:
-        """Forget the previous table, and take in the name of the sheet and the header."""
+        """Start a new table, taking its default role from the sheet name or header.
+
+        `is_read` is False if none of the table's columns is being imported.
+        """
         layout = table.layout
-        self._section, self._title = None, role_of_label(table.title)
-        self._ended, self._last_line = None, 0
+        self._section, self._title_role = None, role_of_label(table.title)
+        self._ended_section, self._last_line = None, 0
         if not is_read:
-            if layout.has_domains and (mentions_rival(table.title) or self._title is False):
-                sentence = _("The sheet “{}” was not read. Choose its column to add it.")
-                self._note(table.title, sentence.format(table.title))
+            if layout.has_domains and (mentions_rival(table.title) or self._title_role is False):
+                message = _("The sheet “{}” was not read. Choose its column to add it.")
+                self._warn(table.title, message.format(table.title))
             return
         if layout.roles is not None or layout.marks:
             return
-        if self._title is None:
-            self._note_unused(_("the name of the sheet"), table.title)
-        for place, name in enumerate(layout.names):
-            if place == 0 and place not in layout.with_domains and layout.names_rivals:
-                self._title = True
-            elif place not in layout.with_domains or says_rival(name) is None:
-                self._note_unused(_("the header"), name)
+        if self._title_role is None:
+            self._warn_if_role_ignored(_("the name of the sheet"), table.title)
+        for column, name in enumerate(layout.names):
+            if column == 0 and column not in layout.with_domains and layout.names_rivals:
+                self._title_role = True
+            elif column not in layout.with_domains or says_rival(name) is None:
+                self._warn_if_role_ignored(_("the header"), name)
 
     def take_heading(self, line: int, text: str, *, is_title: bool = False) -> bool:
         """Return whether a line is a heading such as "Our competitors", and remember its role."""
         if may_have_domain(text):
             if is_title:
-                self._note_unused(_line(line), text)
+                self._warn_if_role_ignored(_line_name(line), text)
             return False
         role, section = role_of_label(text), self._section
         if role is None:
-            self._note_unused(_line(line), text)
+            self._warn_if_role_ignored(_line_name(line), text)
             is_header = section and not section.last_text and folded(text) in HEADERS
-            is_form = text.rstrip().endswith(":") or text.strip() in _NOBODY
+            is_form = text.rstrip().endswith(":") or text.strip() in _EMPTY_FIELD_VALUES
             if is_form or (any(map(str.isalpha, text)) and not is_header):
-                self._end_rivals()
+                self._end_rival_section()
         elif is_title:
-            self._title = role
+            self._title_role = role
         else:
-            self._begin(Section(role, folded(text), line, line))
+            self._begin_section(Section(role, folded(text), line, line))
         return role is not None
 
     def of_line(self, line: int, text: str) -> bool | None:
         """Return the role of the domains in free text, such as "Rivals: a.example, b.example"."""
         if not may_have_domain(text):
             return None
-        role, is_leading = self._label_in(line, text)
+        role, is_leading = self._inline_role(line, text)
         text = text[:MAX_JUDGED]
         if role is not None and is_leading:
-            self._begin(Section(role, "", line, line, is_sentence=True, last_text=text))
+            self._begin_section(Section(role, "", line, line, is_sentence=True, last_text=text))
             return role
         if self._section and role is None and not self._section.reaches(line, text):
-            self._end_rivals()
+            self._end_rival_section()
         if role is None:
-            is_odd = self._is_under_rivals and (mentions_client(text) or _relates_domains(text))
-            return self._inherit(line, text, is_odd=is_odd)
+            is_odd = self._is_under_rivals and (mentions_client(text) or _compares_domains(text))
+            return self._inherit_role(line, text, is_odd=is_odd)
         if self._section:
             self._section.add(line, text)
         return role
 
     def of_row(self, line: int, cells: Sequence[str], layout: Layout) -> bool | None:
-        """Return what a row's own cells say, or else the heading of its section."""
-        said, row = layout.role_in(cells), " ".join(cells)
-        marks = {place: "".join(cells[place : place + 1]).strip() for place in layout.marks}
-        roles = {role_of_cell(said), *_ticked(marks, layout)} - {None} or _denied(marks, layout)
+        """Return the role given by a row's own cells, or else by the heading of its section."""
+        role_text, row = layout.role_in(cells), " ".join(cells)
+        # The row's cells in yes/no columns, such as "Competitor?".
+        flags = {i: "".join(cells[i : i + 1]).strip() for i in layout.marks}
+        roles = {role_of_cell(role_text), *_roles_from_yes(flags, layout)} - {
+            None
+        } or _roles_from_no(flags, layout)
         if len(roles) == 1:
             return roles.pop()
-        if text := said or " ".join(marks.values()).strip():
-            sentence = _("Check line {}: “{}” is neither client nor rival.")
-            self._note(text, sentence.format(number(line), short(text)))
+        if text := role_text or " ".join(flags.values()).strip():
+            message = _("Check line {}: “{}” is neither client nor rival.")
+            self._warn(text, message.format(number(line), short(text)))
+        # If the table only flags rivals, a row without a flag is a client.
         elif {*layout.marks.values()} == {True}:
             return False
         elif self._section is None and (layout.roles is not None or layout.marks):
-            sentence = _("Check line {}: it is the first row without a role.")
-            self._note("", sentence.format(number(line)))
+            message = _("Check line {}: it is the first row without a role.")
+            self._warn("", message.format(number(line)))
         elif self._is_under_rivals or any(layout.rivals_by_header.values()):
             if False not in layout.rivals_by_header.values() and _names_own_site(cells):
-                self._note_rival(line)
-        elif mentions_rival(row) and self._label_in(line, row)[0]:
+                self._warn_may_be_client(line)
+        elif mentions_rival(row) and self._inline_role(line, row)[0]:
             return True
-        self._inherit(line, row)
+        self._inherit_role(line, row)
         return self._section.is_rival if self._section else None
 
     def of_cell(self, place: int, layout: Layout, *, of_row: bool | None) -> bool | None:
-        """Return the role of the domains in one cell of a row."""
-        headed = layout.rivals_by_header.get(place)
-        headers = {*map(layout.rivals_by_header.get, layout.with_domains)}
-        if headed is not None and len(headers) > 1:
-            return headed
-        title = None if True in headers else self._title
-        return next((role for role in (of_row, headed, title) if role is not None), None)
+        """Return the role of the domains in column `place`, given the row's role `of_row`."""
+        by_header = layout.rivals_by_header.get(place)
+        header_roles = {*map(layout.rivals_by_header.get, layout.with_domains)}
+        if by_header is not None and len(header_roles) > 1:
+            return by_header
+        by_title = None if True in header_roles else self._title_role
+        return next((role for role in (of_row, by_header, by_title) if role is not None), None)
 
     @property
     def _is_under_rivals(self) -> bool:
-        return bool(self._section.is_rival if self._section else self._title)
+        return bool(self._section.is_rival if self._section else self._title_role)
 
-    def _begin(self, section: Section) -> None:
-        old = self._section
-        # A heading that is repeated for each client probably follows that client's line.
-        if old and old.is_rival and old.last_text and old.heading == section.heading != "":
-            self._note_rival(old.last_line)
-        self._section, self._ended = section, None
+    def _begin_section(self, section: Section) -> None:
+        prior = self._section
+        # If "Competitors" is repeated for each client, the line before it is probably a client.
+        if prior and prior.is_rival and prior.last_text and prior.heading == section.heading != "":
+            self._warn_may_be_client(prior.last_line)
+        self._section, self._ended_section = section, None
 
-    def _end_rivals(self) -> None:
+    def _end_rival_section(self) -> None:
         if self._section and self._section.is_rival:
-            self._ended, self._section = self._section.first_line, None
+            self._ended_section, self._section = self._section.first_line, None
 
-    def _inherit(self, line: int, text: str, *, is_odd: bool = False) -> bool | None:
-        """Return the role of a line's section or title, with a note where either is in doubt."""
+    def _inherit_role(self, line: int, text: str, *, is_odd: bool = False) -> bool | None:
+        """Return the role of the current section or title, and warn if it may not apply.
+
+        `is_odd` means that the line's wording suggests a client.
+        """
         section = self._section
         previous = (section.last_text and section.last_line) if section else self._last_line
-        # A double-spaced list gets one note, and not one for each line.
-        usual, self._spacing = self._spacing, line - previous if previous else 1
-        if self._is_under_rivals and (is_odd or self._spacing > usual):
-            self._note_rival(line)
-        elif self._ended and not self._title:
-            sentence = _("Check line {}: the rivals of line {} seem to end above it.")
-            self._note(_line(line), sentence.format(number(line), number(self._ended)))
-        self._ended, self._last_line = None, line + text.count("\n")
+        # Warn only when the gap between lines grows, so a double-spaced list gets one warning.
+        last_spacing, self._spacing = self._spacing, line - previous if previous else 1
+        if self._is_under_rivals and (is_odd or self._spacing > last_spacing):
+            self._warn_may_be_client(line)
+        elif self._ended_section and not self._title_role:
+            message = _("Check line {}: the rivals of line {} seem to end above it.")
+            self._warn(_line_name(line), message.format(number(line), number(self._ended_section)))
+        self._ended_section, self._last_line = None, line + text.count("\n")
         if section:
             section.add(self._last_line, text)
-        return section.is_rival if section else self._title
+        return section.is_rival if section else self._title_role
 
-    def _label_in(self, line: int, text: str) -> tuple[bool | None, bool]:
-        """Return the role that the words beside some domains give, and whether they come first."""
-        parts = words(_COLON.sub(" ", text[:MAX_JUDGED]))
-        places = [place for place, part in enumerate(parts) if may_have_domain(part)]
-        if not 0 < len(places) < len(parts):
+    def _inline_role(self, line: int, text: str) -> tuple[bool | None, bool]:
+        """Return the role given by a line's other words, and whether they precede its domains."""
+        tokens = words(_COLON.sub(" ", text[:MAX_JUDGED]))
+        indexes = [index for index, token in enumerate(tokens) if may_have_domain(token)]
+        if not 0 < len(indexes) < len(tokens):
             return None, False
-        label = " ".join(part for part in parts if not may_have_domain(part))
+        label = " ".join(token for token in tokens if not may_have_domain(token))
         role = role_of_label(label)
-        is_leading = role is not None and role is role_of_label(" ".join(parts[: places[0]]))
+        is_leading = role is not None and role is role_of_label(" ".join(tokens[: indexes[0]]))
         if role and not _calls_all_rivals(text, label, is_leading=is_leading):
-            self._end_rivals()
-        elif is_leading or (role is not None and len(places) == 1):
+            self._end_rival_section()
+        elif is_leading or (role is not None and len(indexes) == 1):
             return role, is_leading
-        self._note_unused(_line(line), label)
+        self._warn_if_role_ignored(_line_name(line), label)
         return None, False
 
-    def _note_rival(self, line: int) -> None:
-        sentence = _("Check line {}: it was read as a rival, but may be a client.")
-        self._note(_line(line), sentence.format(number(line)))
+    def _warn_may_be_client(self, line: int) -> None:
+        message = _("Check line {}: it was read as a rival, but may be a client.")
+        self._warn(_line_name(line), message.format(number(line)))
 
-    def _note_unused(self, where: str, text: str) -> None:
+    def _warn_if_role_ignored(self, where: str, text: str) -> None:
         if mentions_rival(text) or (self._is_under_rivals and says_rival(text) is False):
-            self._note(text, _UNUSED.format(where, short(text.strip(" ,;"))))
+            self._warn(text, _UNCLEAR_ROLE.format(where, short(text.strip(" ,;"))))
 
-    def _note(self, about: str, sentence: str) -> None:
-        if len(self._doubts) < _MAX_DOUBTS:
-            self._doubts.setdefault(about, sentence)
-        elif about not in self._doubts:
-            self._doubts[_UNUSED] = _("Further roles were not understood either.")
+    def _warn(self, key: str, message: str) -> None:
+        """Record at most one warning per key; beyond the limit, add a single summary."""
+        if len(self._warnings) < _MAX_WARNINGS:
+            self._warnings.setdefault(key, message)
+        elif key not in self._warnings:
+            self._warnings[_UNCLEAR_ROLE] = _("Further roles were not understood either.")
 
 
-def _line(line: int) -> str:
+def _line_name(line: int) -> str:
     return _("line {}").format(number(line))
 
 
-def _ticked(marks: Mapping[int, str], layout: Layout) -> set[bool | None]:
-    """Return the roles that a row says yes to. A yes under "Competitors" may mean "has some"."""
-    places = (place for place, mark in marks.items() if says_yes(mark))
-    return {layout.marks[place] for place in places if not names_several(layout.names[place])}
+def _roles_from_yes(flags: Mapping[int, str], layout: Layout) -> set[bool | None]:
+    """Return the roles marked "yes". Skip a plural "Competitors", which may mean "has some"."""
+    columns = (i for i, cell in flags.items() if says_yes(cell))
+    return {layout.marks[i] for i in columns if not names_several(layout.names[i])}
 
 
-def _denied(marks: Mapping[int, str], layout: Layout) -> set[bool | None]:
-    """Return the roles that follow from a no. Whoever is no "New client" may be an old one."""
-    places = (place for place, mark in marks.items() if says_yes(mark) is False)
-    # A dash may also mean "unknown", which is too little to make a rival.
-    places = (place for place in places if layout.marks[place] or marks[place].strip("-\u2013"))
-    return {not layout.marks[place] for place in places if is_unqualified(layout.names[place])}
+def _roles_from_no(flags: Mapping[int, str], layout: Layout) -> set[bool | None]:
+    """Return the opposites of roles marked "no". Skip "New client": it may be an old client."""
+    columns = (i for i, cell in flags.items() if says_yes(cell) is False)
+    # A dash may also mean "unknown", so it never implies a rival.
+    columns = (i for i in columns if layout.marks[i] or flags[i].strip("-\u2013"))
+    return {not layout.marks[i] for i in columns if is_unqualified(layout.names[i])}
 
 
 def _names_own_site(cells: Sequence[str]) -> bool:
@@ -224,18 +240,21 @@ def _names_own_site(cells: Sequence[str]) -> bool:
     return any(len(cell.split()) <= MAX_HEADER_WORDS and mentions_client(cell) for cell in cells)
 
 
-def _relates_domains(text: str) -> bool:
-    """Return whether words stand between two domains, as in "a.example (vs b.example)"."""
-    parts = words(text)
-    places = [place for place, part in enumerate(parts) if may_have_domain(part)]
-    between = parts[places[0] : places[-1]] if places else ()
+def _compares_domains(text: str) -> bool:
+    """Return whether there are words between two domains, as in "a.example (vs b.example)"."""
+    tokens = words(text)
+    indexes = [index for index, token in enumerate(tokens) if may_have_domain(token)]
+    between = tokens[indexes[0] : indexes[-1]] if indexes else ()
     return not all(may_have_domain(word) or _JOINER.fullmatch(word) for word in between)
 
 
 def _calls_all_rivals(text: str, label: str, *, is_leading: bool) -> bool:
-    """Return False for "a.example competitors" and "Rivals: a.example. Website: b.example"."""
-    head, *rest = _COLON.split(text, maxsplit=1)
-    if text.rstrip().endswith(":") or (rest and may_have_domain(head) and may_have_domain(rest[0])):
+    """Return whether a rival label applies to every domain on its line.
+
+    It does not in "a.example competitors" or "Rivals: a.example. Website: b.example".
+    """
+    head, *tail = _COLON.split(text, maxsplit=1)
+    if text.rstrip().endswith(":") or (tail and may_have_domain(head) and may_have_domain(tail[0])):
         return False
     if not is_leading:
         return not names_several(label) and not _POSSESSIVE.search(text)

@@ -1,39 +1,50 @@
-"""The words with which people call a domain a client or a rival, in the common languages."""
+"""Recognise words for "client" and "rival" in an imported list of domains, in many languages.
+
+A client is a company that the user works for, and a rival competes with it. `table` and
+`role_reader` apply these functions to headers, headings and cells. A role is returned as True for a
+rival, False for a client, and None if unclear.
+"""
 
 import re
 from unicodedata import normalize
 
 _MAX_LENGTH = 200
-_RIVAL = re.compile(
+_RIVAL_WORD = re.compile(
     r"\brival(?:s|e[sn]?|is?)?\b|compet[ia]t[oe]r|competition|competid|competencia|konkurr?en[tzcs]"
     r"|wettbewerb|mitbewerb|conc[uo]rr[eê]n|kilpailij|rakip|конкурент|競合|竞争|競爭|竞品|경쟁"
 )
-_CLIENT = re.compile(
+_CLIENT_WORD = re.compile(
     r"\b(?:client(?:e?[sn]?|i)|customers?|klant(?:en)?|klient\w*|mandant\w*|клиент\w*|kund(?:er)?"
     r"|own|eigene?|asiakas|müşteri)\b|kunden?\b|顧客|自社|客户|客戶|クライアント|고객"
     r"|\b(?:my|our|meine?|unsere?|mon|notre|mi|nuestr[oa]|mijn|onze)"
     r" (?:(?:web ?)?sites?|web|webseite|sitio|domains?|url|shop|store|company|brand)$"
 )
-_SELF = re.compile(r"\b(?:[Uu]s|(?i:we|our|ours|my|mine|me|you|yours?|self|wir|unsere?|nous))\b")
+_SELF_WORD = re.compile(
+    r"\b(?:[Uu]s|(?i:we|our|ours|my|mine|me|you|yours?|self|wir|unsere?|nous))\b"
+)
 """Words with which writers may mean themselves. "US" is a country."""
-_HINT = re.compile(r"\b(?:Them|THEM|(?i:theirs|comp\.? ?\d|comps))(?![\w.-])|(?:^|\.\w+ )them$")
-"""Words that may mean rivals, but are too unsure to make any."""
+_RIVAL_HINT = re.compile(
+    r"\b(?:Them|THEM|(?i:theirs|comp\.? ?\d|comps))(?![\w.-])|(?:^|\.\w+ )them$"
+)
+"""Words that may mean rivals. They can cause a warning, but never assign the role."""
 _PLURAL = re.compile(r"(?:competitor|rival|concurrent|competidore)s\b|(?:konk|conc)urrenten")
-_ADDRESS = re.compile(r"\S+\.[^\W\d]\S*")
-_DESCRIBED = re.compile(r"\s(?:of|to|for|von|de)\s|[(,:]|\s[-–]\s")
-_DOUBT = re.compile(
+_URL_PATTERN = re.compile(r"\S+\.[^\W\d]\S*")
+_QUALIFIER_PATTERN = re.compile(r"\s(?:of|to|for|von|de)\s|[(,:]|\s[-–]\s")
+"""The start of a qualifier after a role, as in "Competitor of Oak" or "Competitor (UK)"."""
+_NEGATION = re.compile(
     r"\b(?:no|not|non|kein\w?|nicht|pas|geen|niet|não|nie|не|ex|former|ehemalig\w*)\b(?! \d)"
     r"|非|不是|\b(?:of|for|von|de)$"
 )
 """A denial, or a role that belongs to somebody else, as in the header "Competitor of"."""
-_FILLER = re.compile(
+_FILLER_WORD = re.compile(
     r"\d+|.|our|my|the|their|are|is|and|all|main|top|key|other|new|direct|indirect|primary"
     r"|secondary|local|list|names?|domains?|(?:web)?sites?|urls?|unsere?|die|direkter?"
     r"|this|existing|current|ist|webseiten?|nos|les|directs|principa(?:l|ux|les)|nuestros|directos?|onze|наши"
     r"|web|shop|store|company|brand|meine?|mon|notre|mi|nuestr[oa]|sitio|mijn"
 )
-_CHOICES = re.compile(r"\b(?:yes|ja|oui|s[ií]|true) ?/ ?\w+", re.IGNORECASE)
-"""As in the header "Competitor (yes/no)"."""
+"""Words that can accompany a role without changing it, as in "Our top 5 competitors"."""
+_YES_NO_PATTERN = re.compile(r"\b(?:yes|ja|oui|s[ií]|true) ?/ ?\w+", re.IGNORECASE)
+"""The answer options in a header such as "Competitor (yes/no)"."""
 _ANSWERS = {
     **dict.fromkeys(("yes", "y", "x", "true", "1", "1.0", "✓", "✔", "✅", "☑", "☒"), True),
     **dict.fromkeys(("ja", "j", "wahr", "oui", "vrai", "sí", "si", "sì", "sim", "tak", "да"), True),
@@ -43,61 +54,64 @@ _ANSWERS = {
 
 
 def says_rival(text: str) -> bool | None:
-    """Return True for words that mean rival, False for client, and None for neither or both."""
+    """Return True if the text says rival, False if client; None if neither, both or negated."""
     if not text:
         return None
-    plain = _plain(text)
-    is_rival, is_client = bool(_RIVAL.search(plain)), bool(_CLIENT.search(plain))
-    return None if is_rival == is_client or _DOUBT.search(plain) else is_rival
+    words = _normalise(text)
+    is_rival, is_client = bool(_RIVAL_WORD.search(words)), bool(_CLIENT_WORD.search(words))
+    return None if is_rival == is_client or _NEGATION.search(words) else is_rival
 
 
 def role_of_label(text: str) -> bool | None:
-    """Do as `says_rival`, but only for a bare label: "Our competitors", and not "Rival Sports"."""
+    """Return the role if the text is only a label: "Our competitors", but not "Rival Sports"."""
     role = says_rival(text)
     if role is None:
         return None
-    patterns = (_RIVAL.search, _CLIENT.search, _FILLER.fullmatch)
-    is_bare = all(any(fits(word) for fits in patterns) for word in _plain(text).split())
-    return role if is_bare else None
+    matchers = (_RIVAL_WORD.search, _CLIENT_WORD.search, _FILLER_WORD.fullmatch)
+    is_label = all(any(match(word) for match in matchers) for word in _normalise(text).split())
+    return role if is_label else None
 
 
 def mentions_rival(text: str) -> bool:
-    """Return whether a text has a word for rival, whatever it says with it."""
-    return bool(_RIVAL.search(text.casefold().replace("_", " ")) or _HINT.search(text))
+    """Return whether a text contains a word for rival, in any context."""
+    return bool(_RIVAL_WORD.search(text.casefold().replace("_", " ")) or _RIVAL_HINT.search(text))
 
 
 def mentions_client(text: str) -> bool:
-    """Return whether a text speaks of a client or of its own writer, outside its addresses."""
-    said = _ADDRESS.sub(" ", text[:_MAX_LENGTH])
-    return bool(_CLIENT.search(_plain(said)) or _SELF.search(said))
+    """Return whether a text refers to a client or to its own writer, ignoring URLs."""
+    prose = _URL_PATTERN.sub(" ", text[:_MAX_LENGTH])
+    return bool(_CLIENT_WORD.search(_normalise(prose)) or _SELF_WORD.search(prose))
 
 
 def role_of_cell(text: str) -> bool | None:
-    """Do as `says_rival`, but not for "Competitor analysis" or "Lost to a competitor"."""
+    """Return the role stated by a cell of a table's role column.
+
+    "Big competitor" is a rival; "Competitor analysis" and "Lost to a competitor" have no role.
+    """
     role = says_rival(text)
     if not role or role_of_label(text):
         return role
-    head = _DESCRIBED.split(text[:_MAX_LENGTH])[0]
-    adjective, _space, rest = _plain(head).partition(" ")
+    head = _QUALIFIER_PATTERN.split(text[:_MAX_LENGTH])[0]
+    adjective, _space, noun = _normalise(head).partition(" ")
     is_described = adjective not in {"has", "with", "high", "medium", "low"} and not names_several(
-        rest
+        noun
     )
-    return role_of_label(head) or (is_described and role_of_label(rest)) or None
+    return role_of_label(head) or (is_described and role_of_label(noun)) or None
 
 
 def is_unqualified(label: str) -> bool:
     """Return whether a label is a role alone: "Is client", and not "New client"."""
-    return len({*_plain(label).split()} - {"is", "a", "this", "our", "ist"}) == 1
+    return len({*_normalise(label).split()} - {"is", "a", "this", "our", "ist"}) == 1
 
 
 def names_several(label: str) -> bool:
-    """Return whether a label says "rivals", which one domain has rather than is."""
-    return bool(_PLURAL.search(_plain(label)))
+    """Return whether a label is plural: beside one domain, "rivals" means that it has rivals."""
+    return bool(_PLURAL.search(_normalise(label)))
 
 
 def is_filler(text: str) -> bool:
-    """Return whether a text has only words such as "Website", and so is nobody's name."""
-    return all(map(_FILLER.fullmatch, _plain(text).split()))
+    """Return whether a text has only generic words such as "Website", and so names no company."""
+    return all(map(_FILLER_WORD.fullmatch, _normalise(text).split()))
 
 
 def says_yes(text: str) -> bool | None:
@@ -105,8 +119,8 @@ def says_yes(text: str) -> bool | None:
     return _ANSWERS.get(text.strip().casefold().removesuffix("\ufe0f"))
 
 
-def _plain(text: str) -> str:
-    """Return the words and numbers in lower case, also those of `isRival` and `rival_2`."""
-    text = _CHOICES.sub("", normalize("NFKC", text[:_MAX_LENGTH]))
+def _normalise(text: str) -> str:
+    """Return lower-case words separated by spaces: `isRival_2` becomes `is rival 2`."""
+    text = _YES_NO_PATTERN.sub("", normalize("NFKC", text[:_MAX_LENGTH]))
     spaced = re.sub("(?<=[a-z])(?=[A-Z0-9])", " ", text)
     return " ".join(re.findall(r"[^\W_]+", spaced.casefold()))

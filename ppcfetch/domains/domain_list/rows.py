@@ -1,4 +1,4 @@
-"""Split lines of CSV, in any dialect, into rows of cells."""
+"""Split the lines of an imported CSV file into rows of cells, tolerating stray quotes."""
 
 import csv
 from collections import deque
@@ -8,52 +8,53 @@ from ppcfetch.words import _
 
 SEPARATORS = {"\t": _("tabs"), ";": _("semicolons"), ",": _("commas"), "|": _("vertical bars")}
 MAX_CELL_LINES = 100
-"""Lines in a quoted cell. After more, the quote counts as an ordinary character."""
+"""A quote that is not closed within this many lines counts as an ordinary character."""
 MAX_IN_VAIN = 10_000
-"""Lines that are read in search of the ends of quoted cells, and given back."""
+"""After backtracking over this many lines in total, stop looking ahead for closing quotes."""
 
 Line = tuple[int, str]
+"""A line's number and text."""
 Row = tuple[int, Sequence[str]]
-"""The number of its first line, and its cells."""
+"""The number of a row's first line, and the row's cells."""
 
 
 def csv_rows(lines: Iterable[Line], separator: str) -> Iterator[Row]:
     """Yield the rows that are not empty."""
-    rest = _Lines(lines)
-    for line, text in rest:
-        cells = rest.cells(text, separator)
+    reader = _Lines(lines)
+    for line, text in reader:
+        cells = reader.cells(text, separator)
         if any(char.isalnum() for cell in cells for char in cell):
             yield line, cells
 
 
 class _Lines:
-    """Numbered lines, of which some can be given back."""
+    """An iterator of numbered lines that can backtrack after an unclosed quote."""
 
     def __init__(self, lines: Iterable[Line]) -> None:
-        self._rest = iter(lines)
-        self._ahead: deque[Line] = deque()
-        self._in_vain = 0
+        self._source = iter(lines)
+        self._pushed_back: deque[Line] = deque()
+        self._backtracked = 0
 
     def __iter__(self) -> "_Lines":
         return self
 
     def __next__(self) -> Line:
-        return self._ahead.popleft() if self._ahead else next(self._rest)
+        return self._pushed_back.popleft() if self._pushed_back else next(self._source)
 
     def cells(self, text: str, separator: str) -> Sequence[str]:
-        """Return the cells of a line, and of those after it that a quoted cell continues on.
+        """Split a line into cells, consuming further lines if a quoted cell continues.
 
         A stray quote affects only its own line.
         """
         if '"' not in text:
             return text.split(separator)
-        taken: list[Line] = []
+        lookahead: list[Line] = []
 
         def record() -> Iterator[str]:
             yield text + "\n"
-            most = MAX_CELL_LINES if self._in_vain < MAX_IN_VAIN else 0
-            while len(taken) < most and (line := next(self, None)):
-                taken.append(line)
+            limit = MAX_CELL_LINES if self._backtracked < MAX_IN_VAIN else 0
+            while len(lookahead) < limit and (line := next(self, None)):
+                lookahead.append(line)
                 yield line[1] + "\n"
 
         try:
@@ -61,8 +62,8 @@ class _Lines:
                 csv.reader(record(), delimiter=separator, skipinitialspace=True, strict=True)
             )
         except csv.Error:
-            self._ahead.extendleft(reversed(taken))
-            self._in_vain += len(taken)
+            self._pushed_back.extendleft(reversed(lookahead))
+            self._backtracked += len(lookahead)
         if text.count('"') % 2:
             return [cell.strip(' "') for cell in text.split(separator)]
         try:

@@ -1,7 +1,8 @@
-"""How far a heading such as "Competitors" reaches in free text.
+"""Decide which lines of an imported list belong under a heading such as "Competitors".
 
-Nobody reviews a rival's advertisers, so a client that is taken for a rival loses its warnings.
-A section of rivals therefore has only the lines that follow one another and look alike.
+`role_reader` uses this to classify domains as the user's clients or as rivals. Users review only
+their clients' advertisers, so a client mistaken for a rival loses its warnings. A section of rivals
+therefore includes only consecutive lines with similar formatting.
 """
 
 import re
@@ -16,7 +17,8 @@ _SIGN_OFF = re.compile(
     re.IGNORECASE,
 )
 """How the last lines of an e-mail begin: "Thanks, Ben" or "W: a.example"."""
-_GOES_ON = re.compile(r"(?:[,;&]|\b(?:and|und|et))\s*$")
+_CONTINUED = re.compile(r"(?:[,;&]|\b(?:and|und|et))\s*$")
+"""The end of a line whose enumeration continues on the next line."""
 
 
 @dataclass(slots=True)
@@ -28,7 +30,7 @@ class Section:
     first_line: int
     last_line: int
     is_sentence: bool = False
-    """Whether the label has its domains on its own line, as in "Rivals: a.example, b.example"."""
+    """Whether label and domains share a line, as in "Rivals: a.example, b.example"."""
     last_text: str = ""
     """The latest line with a domain, or "" before the first."""
     spacing: int = 1
@@ -44,16 +46,18 @@ class Section:
         if not self.last_text:
             return True
         if self.is_sentence:
-            return line == self.last_line + 1 and not name and bool(_GOES_ON.search(self.last_text))
+            return (
+                line == self.last_line + 1 and not name and bool(_CONTINUED.search(self.last_text))
+            )
         has_bullet, had_bullet = _BULLET.match(text), _BULLET.match(self.last_text)
-        # By one space, "10." may stand further left than "9.".
+        # Allow one space less of indentation, for a right-aligned "10." below "9.".
         if (had_bullet and not has_bullet) or _indent(text) + 1 < _indent(self.last_text):
             return False
         is_alike = had_bullet or not name or _words_before_domain(self.last_text)
         return bool(is_alike) and line - self.last_line <= self.spacing
 
     def add(self, line: int, text: str) -> None:
-        """Make a line the section's latest."""
+        """Extend the section to include this line."""
         self.spacing, self.last_line, self.last_text = line - self.last_line, line, text
 
 

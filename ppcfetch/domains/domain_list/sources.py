@@ -1,4 +1,9 @@
-"""Decide what a file is: one or more tables, or free text."""
+"""Detect the format of an imported list of domains, and present it as tables or as free text.
+
+The file may be a workbook, a saved e-mail, HTML, JSON, CSV or plain text. `reader` calls
+`open_source`, and then extracts the domains. Throughout, `wanted` holds the column names that the
+user has requested, if any.
+"""
 
 import re
 from collections.abc import Collection, Iterable, Iterator, Sequence
@@ -14,63 +19,63 @@ from ppcfetch.domains.list_text import TextLines
 from ppcfetch.words import _
 
 MAX_FILE = 32 << 20
-"""Bytes of a file that has to be read at once: a workbook, an e-mail, a web page."""
+"""The size limit in bytes for formats that are loaded whole: workbooks, e-mails and web pages."""
 MAX_HEADER_LENGTH = 10_000
-"""As much of a line as is looked at to find the columns."""
+"""How many characters of each line are inspected to find the columns."""
 SAMPLE_LINES, SAMPLE_SIZE = 500, 200_000
-"""As much of a file as decides what it is."""
+"""How many lines and characters are sampled to detect the format."""
 SHOWN_LINES = 3
-"""Lines that are quoted from the beginning of a list that was not understood."""
+"""How many opening lines are quoted to the user when a list is not understood."""
 
-_EXCEL = re.compile(r'"?sep=([^"\w ]|\t)"?[,;]*', re.IGNORECASE)
-"""With this line, Excel says how it separates cells."""
-_JSON = re.compile(r'\s*(?:\[\s*)?(?:\{\s*)?(?<=[\[{\s])(?:"|\Z)')
+_EXCEL_SEP_PATTERN = re.compile(r'"?sep=([^"\w ]|\t)"?[,;]*', re.IGNORECASE)
+"""A first line such as `sep=;`, with which Excel declares the separator."""
+_JSON_START_PATTERN = re.compile(r'\s*(?:\[\s*)?(?:\{\s*)?(?<=[\[{\s])(?:"|\Z)')
 
 
 @dataclass(frozen=True, slots=True)
 class Table:
-    """Rows, and what the first of them say about all."""
+    """A table's rows, and the layout inferred from its first rows."""
 
     rows: Iterable[Row]
     layout: Layout
     sheet: str = ""
-    """Its name, if there are several."""
+    """The sheet's name, only if the workbook has several sheets."""
     title: str = ""
-    """The name of its sheet, also of an only one."""
+    """The sheet's name, even if it is the only sheet."""
 
 
 @dataclass(frozen=True, slots=True)
 class Source:
-    """What a file contains: tables, the most likely first, or else lines of free text."""
+    """A file's contents: tables, the likeliest domain list first, or else lines of free text."""
 
     kind: str | None = None
-    """None for a text file."""
+    """The format's name for users, such as "a workbook"; None for plain text or CSV."""
     beginning: Sequence[str] = ()
     tables: Sequence[Table] = ()
     separator: str | None = None
     lines: Iterable[Line] = ()
     heading: Row | None = None
-    """The line of free text that names its only column."""
+    """The header line of a single-column list, such as "Website"."""
     attachments: Sequence[str] = ()
     """Names of an e-mail's files, which are not read."""
 
 
 def open_source(text: TextLines, wanted: Collection[str]) -> Source:
-    """Read as much as it takes to know what a file is. Raises: NotText."""
+    """Detect a file's format, reading only as much as necessary. Raises: NotText."""
     beginning = text.peek()
     if is_workbook(beginning):
-        return _workbook(text.read(MAX_FILE), wanted)
+        return _open_workbook(text.read(MAX_FILE), wanted)
     if documents.is_mail(beginning):
         body, attached = documents.read_mail(text.read(MAX_FILE))
-        source = _text(enumerate(body.splitlines(), 1), wanted, _("the text of an e-mail"))
+        source = _open_text(enumerate(body.splitlines(), 1), wanted, _("the text of an e-mail"))
         return replace(source, attachments=[*map(short, attached)])
     if documents.is_html(beginning):
         lines = documents.html_text(text.read(MAX_FILE)).splitlines()
-        return _text(enumerate(lines, 1), wanted, _("a web page"))
-    return _text(enumerate(text, 1), wanted)
+        return _open_text(enumerate(lines, 1), wanted, _("a web page"))
+    return _open_text(enumerate(text, 1), wanted)
 
 
-def _workbook(content: bytes, wanted: Collection[str]) -> Source:
+def _open_workbook(content: bytes, wanted: Collection[str]) -> Source:
     sheets, ranked = read_sheets(content), []
     for sheet in sheets:
         sample, size = [], 0
@@ -80,43 +85,47 @@ def _workbook(content: bytes, wanted: Collection[str]) -> Source:
             if size > SAMPLE_SIZE // len(sheets):
                 break
         layout = find_layout(sample, wanted)
+        # Prefer sheets that have domains, are visible, are more than a cover page, and have a
+        # header such as "Website". Among sheets without such a header, prefer the longest.
         is_cover = layout.listed <= 1
         length = 0 if layout.is_named else -layout.listed
         rank = (not layout.has_domains, sheet.is_hidden, is_cover, not layout.is_named, length)
         name = short(sheet.name)
         ranked.append((rank, Table(sheet.rows, layout, name if sheets[1:] else "", name)))
-    beginning = [" ".join(cells) for one in sheets[:1] for _line, cells in one.rows[:SHOWN_LINES]]
+    beginning = [
+        " ".join(cells) for first in sheets[:1] for _line, cells in first.rows[:SHOWN_LINES]
+    ]
     tables = [table for _rank, table in sorted(ranked, key=lambda pair: pair[0])]
     return Source(_("a workbook"), beginning, tables)
 
 
-def _text(rest: Iterator[Line], wanted: Collection[str], kind: str | None = None) -> Source:
-    head = _take(rest, SAMPLE_LINES, SAMPLE_SIZE)
+def _open_text(stream: Iterator[Line], wanted: Collection[str], kind: str | None = None) -> Source:
+    head = _take_lines(stream, SAMPLE_LINES, SAMPLE_SIZE)
     if not head:
         return Source(kind)
     beginning = [text for _line, text in head if text.strip()][:SHOWN_LINES]
-    if _JSON.match(head[0][1].strip()[:100]):
-        is_lines = documents.json_object(head[0][1]) is not None
-        whole = head if is_lines else head + _take(rest, MAX_FILE, MAX_FILE)
-        records = documents.json_records("\n".join(text for _line, text in whole))
-        if not records and not is_lines:
-            return Source(kind, beginning, lines=chain(whole, rest))
+    if _JSON_START_PATTERN.match(head[0][1].strip()[:100]):
+        is_jsonl = documents.json_object(head[0][1]) is not None
+        document = head if is_jsonl else head + _take_lines(stream, MAX_FILE, MAX_FILE)
+        records = documents.json_records("\n".join(text for _line, text in document))
+        if not records and not is_jsonl:
+            return Source(kind, beginning, lines=chain(document, stream))
         sample = (records or head)[:SAMPLE_LINES]
         layout = find_layout([*documents.json_rows(sample, sample)], wanted)
-        rows = documents.json_rows(chain(records or head, rest), sample)
+        rows = documents.json_rows(chain(records or head, stream), sample)
         return Source("JSON", beginning, [Table(rows, layout)])
-    stated = _EXCEL.fullmatch(head[0][1])
-    head = head[1:] if stated else head
-    separator, layout = _dialect(head, [stated[1]] if stated else SEPARATORS, wanted)
-    lines = chain(head, rest)
+    declared = _EXCEL_SEP_PATTERN.fullmatch(head[0][1])
+    head = head[1:] if declared else head
+    separator, layout = _detect_separator(head, [declared[1]] if declared else SEPARATORS, wanted)
+    lines = chain(head, stream)
     if layout.width > 1 and (layout.is_named or layout.is_regular or wanted):
         return Source(kind, beginning, [Table(csv_rows(lines, separator), layout)], separator)
-    has_heading = len(layout.names) == 1 and (layout.is_named or _has(layout, wanted))
+    has_heading = len(layout.names) == 1 and (layout.is_named or _has_column(layout, wanted))
     return Source(kind, beginning, lines=lines, heading=layout.header if has_heading else None)
 
 
-def _take(lines: Iterator[Line], count: int, size: int) -> list[Line]:
-    """Return lines from the first that is not empty, until either limit is reached."""
+def _take_lines(lines: Iterator[Line], count: int, size: int) -> list[Line]:
+    """Skip leading blank lines, then take lines until `count` lines or `size` characters."""
     taken: list[Line] = []
     for line in lines:
         if taken or line[1].strip():
@@ -127,22 +136,28 @@ def _take(lines: Iterator[Line], count: int, size: int) -> list[Line]:
     return taken
 
 
-def _dialect(
-    head: Sequence[Line], marks: Iterable[str], wanted: Collection[str]
+def _detect_separator(
+    head: Sequence[Line], separators: Iterable[str], wanted: Collection[str]
 ) -> tuple[str, Layout]:
-    """Return the separator with which the lines look most like a table."""
+    """Return the separator that makes the lines look most like a table, and that layout."""
     sample = [(line, text[:MAX_HEADER_LENGTH]) for line, text in head]
-    used = [mark for mark in marks if any(mark in text for _line, text in sample)] or [","]
-    layouts = {mark: find_layout([*csv_rows(sample, mark)], wanted) for mark in used}
+    present = [sep for sep in separators if any(sep in text for _line, text in sample)] or [","]
+    layouts = {sep: find_layout([*csv_rows(sample, sep)], wanted) for sep in present}
 
-    def fit(mark: str) -> tuple[int, ...]:
-        one = layouts[mark]
-        is_headed = one.is_named and one.width > 1
-        return _has(one, wanted), is_headed, one.is_regular, one.is_named, one.width
+    def fit(sep: str) -> tuple[int, ...]:
+        layout = layouts[sep]
+        has_header = layout.is_named and layout.width > 1
+        return (
+            _has_column(layout, wanted),
+            has_header,
+            layout.is_regular,
+            layout.is_named,
+            layout.width,
+        )
 
     best = max(layouts, key=fit)
     return best, layouts[best]
 
 
-def _has(layout: Layout, wanted: Collection[str]) -> bool:
+def _has_column(layout: Layout, wanted: Collection[str]) -> bool:
     return bool({*map(folded, wanted)} & {*map(folded, layout.names)} - {""})

@@ -1,4 +1,9 @@
-"""Find a table's header, and choose its columns by their names and their content."""
+"""Infer the layout of an imported table: its header row, domain columns and role columns.
+
+Users upload arbitrary spreadsheets of domains, so `find_layout` guesses from the header names and a
+sample of rows, which `sources` supplies. A role says whether a domain is the user's client or a
+rival. Columns are identified by their zero-based index (`place` in method names and parameters).
+"""
 
 import re
 from collections import Counter
@@ -16,28 +21,30 @@ HEADERS = (
     *("sites", "web", "www", "link", "internet", "domaine", "dominio", "domínio", "domein"),
     *("domena", "домен", "сайт", "ドメイン", "域名", "网站"),
 )
-"""Names of the column that is used if none is named, the best first."""
+"""Header names that indicate a column of domains, the best first."""
 MAX_TITLE_ROWS = 50
 MAX_HEADER_WORDS = 4
 MAX_JUDGED = 500
-"""Characters of a cell that count for the choice."""
+"""How many characters of a cell are inspected."""
 REGULAR = 0.8
-"""The share of rows that must look alike for a text without a known header to be a table."""
+"""The fraction of rows that must have equal width for text without a known header to be a table."""
 
 _NOT_IN_HEADER = frozenset(
     {"the", "these", "our", "my", "are", "is", "please"}
     | {"mail", "email", "logo", "image", "profile", "linkedin", "facebook", "twitter"}
 )
-"""Words of a sentence, and of a column with addresses of something else."""
-_OF_PEOPLE = frozenset({"owner", "contact", "kontakt", "manager", "user", "username", "login"})
-"""Such columns have names like k.bauer, and some surnames are endings as well."""
-_OF_ADS = frozenset({"domain", "advertiser id", "ad id"})
-"""Our own downloads of ads. Where `domain` is empty, no other column stands in for it."""
-_OF_ROLES = frozenset({"role", "rolle", "rôle", "rol", "ruolo", "rola", "роль", "relationship"})
-_OF_KINDS = frozenset({"type", "typ", "tipo", "kind", "category", "kategorie", "group", "status"})
-"""Such a column has the roles if one of its cells says one."""
-_GREETING = re.compile(r"(?:hi|hello|hey|dear|hallo|thanks)\b", re.IGNORECASE)
-_PAGE = re.compile(r"\w/[^/]")
+"""Words that rule out a domain header: they suggest a sentence, or other URLs ("Logo URL")."""
+_PERSON_HEADERS = frozenset({"owner", "contact", "kontakt", "manager", "user", "username", "login"})
+"""Such columns hold names like k.bauer, and some surnames are also top-level domains."""
+_AD_EXPORT_HEADERS = frozenset({"domain", "advertiser id", "ad id"})
+"""The headers of ppcfetch's own ad exports, in which only `domain` is read, even if empty."""
+_ROLE_HEADERS = frozenset({"role", "rolle", "rôle", "rol", "ruolo", "rola", "роль", "relationship"})
+_CATEGORY_HEADERS = frozenset(
+    {"type", "typ", "tipo", "kind", "category", "kategorie", "group", "status"}
+)
+"""Such a column can serve as the role column if any of its cells names a role."""
+_GREETING_PATTERN = re.compile(r"(?:hi|hello|hey|dear|hallo|thanks)\b", re.IGNORECASE)
+_PATH_PATTERN = re.compile(r"\w/[^/]")
 
 
 @dataclass(frozen=True)
@@ -46,7 +53,7 @@ class Layout:
 
     header: Row | None
     chosen: Collection[int]
-    """Places of columns, counted from 0."""
+    """The indexes of the columns to read domains from."""
     is_named: bool
     """Whether the header says that the chosen column has domains."""
     is_regular: bool
@@ -56,11 +63,11 @@ class Layout:
     listed: int = 0
     """How many rows have a domain in a cell of its own."""
     roles: int | None = None
-    """The place of the column whose cells say client or rival."""
+    """The index of the column whose cells say client or rival."""
     marks: Mapping[int, bool] = field(default_factory=dict, hash=False)
-    """The places of yes-or-no columns, and whether a yes means a rival."""
+    """For each yes/no column such as "Competitor?", by index: whether yes means a rival."""
     with_domains: Collection[int] = ()
-    """The places of all columns with domains, chosen or not."""
+    """The indexes of all columns with domains, chosen or not."""
 
     @property
     def names(self) -> Sequence[str]:
@@ -80,9 +87,9 @@ class Layout:
 
     @cached_property
     def rivals_by_header(self) -> Mapping[int, bool]:
-        """Whether a column is of rivals, if its header says so, as "Competitor URL" does."""
-        said = enumerate(map(says_rival, self.names))
-        return {place: role for place, role in said if role is not None}
+        """The role in each header that has one: True for "Competitor URL", False for "Client"."""
+        roles = enumerate(map(says_rival, self.names))
+        return {index: role for index, role in roles if role is not None}
 
     @property
     def names_rivals(self) -> bool:
@@ -90,17 +97,17 @@ class Layout:
         return self.rivals_by_header == {0: True} and bool(role_of_label(self.names[0]))
 
     def place_of(self, name: str) -> int | None:
-        """Return the place of the column with a name or a number."""
+        """Return a column's index, given its header or 1-based number; None if not found."""
         if re.fullmatch("[1-9][0-9]{0,2}", name):
             return int(name) - 1
-        for place, own in enumerate(self.names):
-            if folded(name) in {folded(own), folded(short(" ".join(own.split())))}:
-                return place
+        for index, header in enumerate(self.names):
+            if folded(name) in {folded(header), folded(short(" ".join(header.split())))}:
+                return index
         return None
 
 
 @dataclass(frozen=True, slots=True)
-class _Cell:
+class _DomainCell:
     """A cell with a domain."""
 
     domain: str
@@ -111,88 +118,95 @@ class _Cell:
 
 
 def folded(name: str) -> str:
-    """Return the name of a column without what people vary."""
+    """Normalise a column name for comparison: "Website_URL:" becomes "website url"."""
     return " ".join(re.findall(r"[^\W_]+", name[:MAX_JUDGED].casefold()))
 
 
 def find_layout(rows: Sequence[Row], wanted: Collection[str] = ()) -> Layout:
     """Return the layout that the first rows suggest. A row with a `wanted` name is the header."""
-    judge = cache(_judge)
-    found = [
-        {place: cell for place, text in enumerate(cells) if (cell := judge(text))}
+    parse_cell = cache(_parse_cell)
+    domain_cells = [
+        {col: cell for col, text in enumerate(cells) if (cell := parse_cell(text))}
         for _line, cells in rows
     ]
-    at = _header_at(rows, found, {*map(folded, wanted)} - {""})
-    header = None if at is None else rows[at]
+    header_index = _find_header(rows, domain_cells, {*map(folded, wanted)} - {""})
+    header = None if header_index is None else rows[header_index]
     body = [
         (cells, domains)
-        for (line, cells), domains in zip(rows, found, strict=True)
+        for (line, cells), domains in zip(rows, domain_cells, strict=True)
         if domains and (header is None or line > header[0]) and not is_comment(cells[0])
     ]
+    # The table's width is the commonest among rows that have a domain in a cell of its own.
     widths = Counter(
-        len(cells) for cells, domains in body if any(one.is_alone for one in domains.values())
+        len(cells) for cells, domains in body if any(cell.is_alone for cell in domains.values())
     )
-    width, alike = widths.most_common(1)[0] if widths else (0, 0)
+    width, row_count = widths.most_common(1)[0] if widths else (0, 0)
     names = header[1] if header else ()
-    chosen, is_named = _choose(names, body)
-    others: dict[int, list[str]] = {}
+    chosen, is_named = _choose_domain_columns(names, body)
+    other_texts: dict[int, list[str]] = {}
     for cells, domains in body:
-        for place, text in enumerate(cells):
-            if text.strip() and place not in domains:
-                others.setdefault(place, []).append(text)
+        for col, text in enumerate(cells):
+            if text.strip() and col not in domains:
+                other_texts.setdefault(col, []).append(text)
     return Layout(
         header,
         chosen,
         is_named,
-        is_regular=width > 1 and alike + bool(header) > 1 and alike >= REGULAR * len(body),
+        is_regular=width > 1 and row_count + bool(header) > 1 and row_count >= REGULAR * len(body),
         width=len(header[1]) if header and (is_named or not width) else width,
         has_domains=bool(body),
         listed=widths.total(),
-        roles=_place_of_roles(names, others),
-        marks=_marks(names, others),
-        with_domains=frozenset(place for _cells, domains in body for place in domains),
+        roles=_find_role_column(names, other_texts),
+        marks=_find_yes_no_columns(names, other_texts),
+        with_domains=frozenset(col for _cells, domains in body for col in domains),
     )
 
 
-def _place_of_roles(names: Sequence[str], columns: Mapping[int, Sequence[str]]) -> int | None:
-    """Return the column in which most filled cells say client or rival, or one named for that.
+def _find_role_column(names: Sequence[str], columns: Mapping[int, Sequence[str]]) -> int | None:
+    """Return the index of the column that says client or rival, if any.
 
-    One cell must be a bare label, because a company may be called Rival Sports.
+    Prefer a "Role" column with role words, then any column in which at least half the filled cells
+    have them, then a "Type" column with some, then any "Role" column. In the second case one cell
+    must be just a role label, because a company may be called Rival Sports.
     """
-    said = {at: sum(says_rival(text) is not None for text in columns[at]) for at in columns}
-    named = [at for at, name in enumerate(names) if folded(name) in _OF_ROLES]
-    kinds = [at for at, name in enumerate(names) if _OF_KINDS & {*folded(name).split()}]
-    places = [at for at in named if said.get(at)]
-    places += [
-        at
-        for at in sorted(said, key=said.__getitem__, reverse=True)
-        if 2 * said[at] >= len(columns[at])
-        and any(role_of_label(text) is not None for text in columns[at])
+    hits = {col: sum(says_rival(text) is not None for text in columns[col]) for col in columns}
+    role_cols = [col for col, name in enumerate(names) if folded(name) in _ROLE_HEADERS]
+    type_cols = [
+        col for col, name in enumerate(names) if _CATEGORY_HEADERS & {*folded(name).split()}
     ]
-    return next(iter(places + [at for at in kinds if said.get(at)] + named), None)
+    candidates = [col for col in role_cols if hits.get(col)]
+    candidates += [
+        col
+        for col in sorted(hits, key=hits.__getitem__, reverse=True)
+        if 2 * hits[col] >= len(columns[col])
+        and any(role_of_label(text) is not None for text in columns[col])
+    ]
+    return next(iter(candidates + [col for col in type_cols if hits.get(col)] + role_cols), None)
 
 
-def _marks(names: Sequence[str], columns: Mapping[int, Sequence[str]]) -> Mapping[int, bool]:
+def _find_yes_no_columns(
+    names: Sequence[str], columns: Mapping[int, Sequence[str]]
+) -> Mapping[int, bool]:
     """Return the columns that answer a header such as "Competitor?" with yes or no."""
     return {
-        at: role
-        for at, name in enumerate(names)
-        if (role := role_of_label(name)) is not None and at in columns
-        if 2 * sum(says_yes(text) is not None for text in columns[at]) >= len(columns[at])
+        col: role
+        for col, name in enumerate(names)
+        if (role := role_of_label(name)) is not None and col in columns
+        if 2 * sum(says_yes(text) is not None for text in columns[col]) >= len(columns[col])
     }
 
 
-def _judge(text: str) -> _Cell | None:
+def _parse_cell(text: str) -> _DomainCell | None:
     text = text[:MAX_JUDGED]
-    found = [one for one in find(text) if one.domain]
-    if not found:
+    matches = [match for match in find(text) if match.domain]
+    if not matches:
         return None
-    page = found[0].word if _PAGE.search(found[0].word) else None
-    return _Cell(str(found[0].domain), page, is_alone=len(found) == len(words(text)))
+    page = matches[0].word if _PATH_PATTERN.search(matches[0].word) else None
+    return _DomainCell(str(matches[0].domain), page, is_alone=len(matches) == len(words(text)))
 
 
-def _rank(name: str) -> float | None:
-    """Return how well a name fits a column of domains, 0 at best; None if it does not."""
+def _header_rank(name: str) -> float | None:
+    """Rank a header as the name of a domain column: 0 is best, and None means no match."""
     if folded(name) in HEADERS:
         return HEADERS.index(folded(name))
     parts = folded(re.sub("(?<=[a-z])(?=[A-Z])", " ", name)).split()
@@ -201,61 +215,79 @@ def _rank(name: str) -> float | None:
         return None
     if any(find(name[:MAX_JUDGED])):
         return None
-    url = HEADERS.index("url")  # Company Website is better than URL, and worse than Website
-    return url - 1 / (min(ranks) + 2) if min(ranks) < url else len(HEADERS) + min(ranks)
+    url_rank = HEADERS.index("url")  # "Company Website" ranks between "Website" and "URL"
+    return url_rank - 1 / (min(ranks) + 2) if min(ranks) < url_rank else len(HEADERS) + min(ranks)
 
 
-def _header_at(
-    rows: Sequence[Row], found: Sequence[Mapping[int, _Cell]], wanted: Collection[str]
+def _find_header(
+    rows: Sequence[Row], domain_cells: Sequence[Mapping[int, _DomainCell]], wanted: Collection[str]
 ) -> int | None:
-    """Return which row is the header: the one that names a column of domains, or the widest."""
-    last_domain = {place: at for at, domains in enumerate(found) for place in domains}
+    """Return the index of the header row, or None if there is no header.
+
+    Prefer a row with a requested name, then a multi-cell row with a name like "Website" above
+    domains, then the row with the most filled cells, then an exact name, then the earliest row.
+    """
+    last_row = {col: row for row, domains in enumerate(domain_cells) for col in domains}
     candidates, after_data = [], False
-    for at, (_line, cells) in enumerate(rows[:MAX_TITLE_ROWS]):
-        if any(cell.is_alone for cell in found[at].values()):
+    for row, (_line, cells) in enumerate(rows[:MAX_TITLE_ROWS]):
+        if any(cell.is_alone for cell in domain_cells[row].values()):
             after_data = after_data or not is_comment(cells[0])
             continue
-        if _GREETING.match(cells[0]):
+        if _GREETING_PATTERN.match(cells[0]):
             continue
-        named = [place for place, cell in enumerate(cells) if _rank(cell) is not None]
+        url_cols = [col for col, cell in enumerate(cells) if _header_rank(cell) is not None]
         if after_data:  # a client called Web Works must not turn the rows above into titles
-            named = [place for place in named if folded(cells[place]) in HEADERS]
-        leads = any(last_domain.get(place, -1) > at for place in named)
+            url_cols = [col for col in url_cols if folded(cells[col]) in HEADERS]
+        heads_domains = any(last_row.get(col, -1) > row for col in url_cols)
         is_wanted = any(folded(cell) in wanted and not cell.isdecimal() for cell in cells)
         filled = sum(bool(cell.strip()) for cell in cells)
-        if is_wanted or leads or (not after_data and not found[at] and (named or filled > 1)):
-            is_exact = any(folded(cells[place]) in HEADERS for place in named)
-            candidates.append((is_wanted, leads and filled > 1, filled, is_exact, -at))
+        if (
+            is_wanted
+            or heads_domains
+            or (not after_data and not domain_cells[row] and (url_cols or filled > 1))
+        ):
+            is_exact = any(folded(cells[col]) in HEADERS for col in url_cols)
+            candidates.append((is_wanted, heads_domains and filled > 1, filled, is_exact, -row))
     return -max(candidates)[-1] if candidates else None
 
 
-def _choose(
-    names: Sequence[str], body: Sequence[tuple[Sequence[str], Mapping[int, _Cell]]]
+def _choose_domain_columns(
+    names: Sequence[str], body: Sequence[tuple[Sequence[str], Mapping[int, _DomainCell]]]
 ) -> tuple[Collection[int], bool]:
-    """Return the best named column, or else all that consist of domains; and which of the two."""
-    if _OF_ADS.issubset(header := [*map(folded, names)]):
+    """Return the indexes of the domain columns, and whether a header identified them.
+
+    Use the single column with the best header, or else all columns that are mostly domains.
+    """
+    if _AD_EXPORT_HEADERS.issubset(header := [*map(folded, names)]):
         return {header.index("domain")}, True
-    columns: dict[int, list[_Cell]] = {}
+    columns: dict[int, list[_DomainCell]] = {}
     filled: Counter[int] = Counter()
     for cells, domains in body:
-        filled.update(place for place, text in enumerate(cells) if text.strip())
-        for place, cell in domains.items():
-            columns.setdefault(place, []).append(cell)
-    sites = {place for place, cells in columns.items() if not _are_profiles(cells)} or {*columns}
-    ranks = {place: rank for place, name in enumerate(names) if (rank := _rank(name)) is not None}
-    mostly = {place for place in sites if 2 * len(columns[place]) > filled[place]}
+        filled.update(col for col, text in enumerate(cells) if text.strip())
+        for col, cell in domains.items():
+            columns.setdefault(col, []).append(cell)
+    sites = {col for col, cells in columns.items() if not _are_profiles(cells)} or {*columns}
+    ranks = {
+        col: rank for col, name in enumerate(names) if (rank := _header_rank(name)) is not None
+    }
+    mostly_domains = {col for col in sites if 2 * len(columns[col]) > filled[col]}
     if named := sites & ranks.keys():
-        most = max(len(columns[place]) for place in named)
-        return {min(named, key=lambda at: (2 * len(columns[at]) < most, ranks[at], at))}, True
-    exact = [place for place in ranks if folded(names[place]) in HEADERS]
-    if exact and not mostly:
+        # A good header loses if its column has under half as many domains as another candidate.
+        top_count = max(len(columns[col]) for col in named)
+        return {
+            min(named, key=lambda col: (2 * len(columns[col]) < top_count, ranks[col], col))
+        }, True
+    exact = [col for col in ranks if folded(names[col]) in HEADERS]
+    if exact and not mostly_domains:
         return {min(exact, key=ranks.__getitem__)}, True
-    people = {place for place, name in enumerate(names) if _OF_PEOPLE & {*folded(name).split()}}
-    return mostly - people or mostly or sites, False
+    person_cols = {
+        col for col, name in enumerate(names) if _PERSON_HEADERS & {*folded(name).split()}
+    }
+    return mostly_domains - person_cols or mostly_domains or sites, False
 
 
-def _are_profiles(cells: Sequence[_Cell]) -> bool:
-    """Return whether a column links to pages about companies, all at somebody else's site."""
+def _are_profiles(cells: Sequence[_DomainCell]) -> bool:
+    """Return whether a column links to company profiles on a third-party site like LinkedIn."""
     if 2 * sum(bool(cell.page) and cell.domain in PLATFORMS for cell in cells) > len(cells):
         return True
     pages = {cell.page for cell in cells}

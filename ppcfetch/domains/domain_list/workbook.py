@@ -1,4 +1,8 @@
-"""The sheets of a workbook of Excel or LibreOffice, read within limits."""
+"""Read the sheets of an Excel or LibreOffice workbook that a user imports as a list of domains.
+
+The file is untrusted, so it is parsed in a subprocess (`workbook_process`), one workbook at a time,
+with limits on time, memory and size. Failures become `NotText` errors with advice for the user.
+"""
 
 import json
 import re
@@ -27,20 +31,20 @@ MAX_UNPACKED = 128 << 20
 MAX_MEMORY = 768 << 20
 SECONDS = 30
 WAIT_SECONDS = 5
-"""For another workbook to be read: whoever waits holds a thread of the site."""
+"""How long to wait for another workbook to finish. It is short, as waiting blocks a web thread."""
 
-_AS_XML = re.compile(
+_XML_WORKBOOK_PATTERN = re.compile(
     rb"(?:\xef\xbb\xbf)?\s*(?:<\?[^>]*>\s*)*<(?:\w+:)?(?:Workbook|(?<=office:)document)\s"
 )
 """Excel's XML Spreadsheet 2003, and a flat OpenDocument file."""
 _DOCUMENT_PARTS = ("[content_types].xml", "xl/", "mimetype", "content.xml", "index/document.iwa")
 """Names inside a zip file that mark it as a document of Microsoft Office, LibreOffice or Apple."""
-_ONE_AT_A_TIME = Lock()
+_PARSER_LOCK = Lock()
 _UNREADABLE = _(
     "This file is damaged, or it is no workbook. Save the sheet as CSV first;"
     " of a document, paste the text."
 )
-_OUR_ERROR = _(
+_INTERNAL_ERROR = _(
     "ppcfetch failed to read this workbook, and has logged its error. The file may be fine:"
     " save the sheet as CSV instead."
 )
@@ -58,7 +62,7 @@ class Sheet:
 
 def is_workbook(beginning: bytes) -> bool:
     """Return whether a file begins like a workbook."""
-    return beginning.startswith((ZIP, OLD_EXCEL)) or bool(_AS_XML.match(beginning))
+    return beginning.startswith((ZIP, OLD_EXCEL)) or bool(_XML_WORKBOOK_PATTERN.match(beginning))
 
 
 def read_sheets(content: bytes) -> Sequence[Sheet]:
@@ -66,10 +70,10 @@ def read_sheets(content: bytes) -> Sequence[Sheet]:
     if content.startswith(ZIP):
         _validate_zip(content)
     limits = map(str, (MAX_ROWS, MAX_UNPACKED, MAX_MEMORY))
-    if not _ONE_AT_A_TIME.acquire(timeout=WAIT_SECONDS):
+    if not _PARSER_LOCK.acquire(timeout=WAIT_SECONDS):
         raise NotText(_("Other workbooks are being read. Please try again in a minute."))
     try:
-        done = subprocess.run(
+        result = subprocess.run(
             [sys.executable, "-P", workbook_process.__file__, *limits],
             input=content,
             capture_output=True,
@@ -79,40 +83,41 @@ def read_sheets(content: bytes) -> Sequence[Sheet]:
     except subprocess.TimeoutExpired:
         raise _too_large(_("{} seconds to read it").format(SECONDS)) from None
     finally:
-        _ONE_AT_A_TIME.release()
-    if done.returncode:
-        raise _failure(done.returncode, done.stderr)
-    if done.stdout.count(b"\n") > MAX_SHEETS:
+        _PARSER_LOCK.release()
+    if result.returncode:
+        raise _error_for_exit_code(result.returncode, result.stderr)
+    if result.stdout.count(b"\n") > MAX_SHEETS:
         raise _too_large(_("{} sheets").format(MAX_SHEETS))
-    sheets = (_sheet(*json.loads(line)) for line in done.stdout.splitlines())
+    sheets = (_build_sheet(*json.loads(line)) for line in result.stdout.splitlines())
     return [sheet for sheet in sheets if sheet.rows]
 
 
-def _sheet(
+def _build_sheet(
     name: str,
     is_hidden: bool,  # noqa: FBT001 - in the order of the program's output
     rows: Sequence[tuple[int, list[str]]],
     links: Sequence[tuple[int, int, str]],
 ) -> Sheet:
-    """Return a sheet in which a cell that shows no domain has its link instead.
+    """Build a sheet, replacing a linked cell's text with its URL unless the text has a domain.
 
-    The name of a column may have a link as well, but "Website" may also be the text of every link.
+    A linked header such as "Website" keeps its text. If several links have that text, it is
+    ordinary link text rather than a header.
     """
-    lines = dict(rows)
-    shown = Counter(lines[line][place] for line, place, _link in links)
-    for line, place, link in links:
-        text = lines[line][place]
-        is_header = line == rows[0][0] and shown[text] == 1 and folded(text) in HEADERS
+    cells = dict(rows)
+    text_counts = Counter(cells[line][column] for line, column, _link in links)
+    for line, column, link in links:
+        text = cells[line][column]
+        is_header = line == rows[0][0] and text_counts[text] == 1 and folded(text) in HEADERS
         if not is_header and not may_have_domain(text):
-            lines[line][place] = link
+            cells[line][column] = link
     return Sheet(name, is_hidden, rows)
 
 
 def _validate_zip(content: bytes) -> None:
     """Raise NotText if a zip file is damaged, is no office document, or is too large."""
     try:
-        with ZipFile(BytesIO(content)) as packed:
-            parts = packed.infolist()
+        with ZipFile(BytesIO(content)) as zip_file:
+            parts = zip_file.infolist()
     except (BadZipFile, ValueError, NotImplementedError):
         raise NotText(_UNREADABLE) from None
     if not any(part.filename.lower().startswith(_DOCUMENT_PARTS) for part in parts):
@@ -121,22 +126,22 @@ def _validate_zip(content: bytes) -> None:
         raise _too_large(_("{} MiB when unpacked").format(MAX_UNPACKED >> 20))
 
 
-def _failure(code: int, said: bytes) -> NotText:
+def _error_for_exit_code(code: int, stderr: bytes) -> NotText:
     if code == workbook_process.LOCKED:
         return NotText(_("This workbook has a password. Save it without one first."))
     if code == workbook_process.TOO_MANY_ROWS:
         return _too_large(_("{} rows").format(number(MAX_ROWS)))
     if code == workbook_process.TOO_MUCH_TEXT:
         return _too_large(_("{} MiB when unpacked").format(MAX_UNPACKED >> 20))
-    if code < 0 or b"memory" in said.lower() or b"limit exceeded" in said:
+    if code < 0 or b"memory" in stderr.lower() or b"limit exceeded" in stderr:
         return _too_large(_("{} MiB of memory, also for empty cells").format(MAX_MEMORY >> 20))
     if code == workbook_process.DAMAGED:
         return NotText(_UNREADABLE)
-    traceback = said[-_LOGGED_BYTES:].decode(errors="replace")
+    traceback = stderr[-_LOGGED_BYTES:].decode(errors="replace")
     structlog.get_logger().error("workbook.reader_failed", error=traceback)
-    return NotText(_OUR_ERROR)
+    return NotText(_INTERNAL_ERROR)
 
 
 def _too_large(limit: str) -> NotText:
-    sentence = _("This workbook is too large: the limit is {}. Save the domains as CSV.")
-    return NotText(sentence.format(limit))
+    message = _("This workbook is too large: the limit is {}. Save the domains as CSV.")
+    return NotText(message.format(limit))

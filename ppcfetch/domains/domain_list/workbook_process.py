@@ -1,10 +1,11 @@
-"""The program that turns a workbook on standard input into JSON, one line for each sheet.
+"""A subprocess that converts a workbook on standard input to JSON, one line per sheet.
 
-It runs apart because calamine allocates the whole rectangle of a sheet, and aborts the process if
-it cannot: two cells in opposite corners are enough. It imports nothing of ours, to start quickly.
-Links of cells, and workbooks that are one XML file, are read here, because calamine does not.
+`workbook` runs it for uploaded lists of domains. It is a separate process because the parser,
+calamine, allocates a sheet's whole rectangle and aborts if it cannot: two cells in opposite corners
+are enough. It imports nothing from ppcfetch, so that it starts quickly. Hyperlinks and single-file
+XML workbooks are parsed here, because calamine does not support them.
 
-`HYPERLINK` formulas are not read in xls, and neither they nor links in xlsb.
+Not supported: `HYPERLINK` formulas in xls, and links of any kind in xlsb.
 """
 
 import json
@@ -25,53 +26,56 @@ TOO_MANY_ROWS, TOO_MUCH_TEXT, LOCKED, DAMAGED = 10, 11, 12, 13
 """Exit codes. An error in this program ends it with 1 and a traceback."""
 MAX_COLUMNS = 16_384
 
-_FORMULA = re.compile(r"""HYPERLINK\(\s*"([^"]+)"\s*[,;)]""", re.IGNORECASE)
-_ADDRESS = re.compile(r"\$?([A-Z]{1,3})\$?(\d+)")
-_WEB = re.compile(r"https?://|www\.", re.IGNORECASE)
-"""Other links lead to a sheet, a file or an e-mail address."""
-_DOTTED = re.compile(r"\.[^\W\d]")
+_HYPERLINK_PATTERN = re.compile(r"""HYPERLINK\(\s*"([^"]+)"\s*[,;)]""", re.IGNORECASE)
+_CELL_REFERENCE_PATTERN = re.compile(r"\$?([A-Z]{1,3})\$?(\d+)")
+_WEB_URL_PATTERN = re.compile(r"https?://|www\.", re.IGNORECASE)
+"""Matches web links, as opposed to links to a sheet, a file or an e-mail address."""
+_DOMAIN_HINT_PATTERN = re.compile(r"\.[^\W\d]")
 
 _Rows = Iterable[tuple[int, list[str]]]
 
 
 class _Link(NamedTuple):
-    """A link on a rectangle of cells. Lines count from 1, and places from 0."""
+    """A hyperlink on a range of cells. `lines` are rows from 1, and `places` columns from 0."""
 
     lines: range
     places: range
     address: str
     is_formula: bool = False
-    """Programs that write formulas often leave their results out, so that the cell looks empty."""
+    """From a `HYPERLINK` formula. Exporters often omit the result, so the cell may look empty."""
     is_merged: bool = False
-    """No link at all: the cells are merged, and only the top one has their text."""
+    """Marks a merged range instead of a link. Only its top cell has the text."""
 
 
 def main(rows_left: int, text_left: int, memory: int) -> int:
-    """Write the name, visibility, filled rows and links of each sheet; return the exit code."""
+    """Print `[name, is_hidden, rows, links]` for each sheet, and return the exit code.
+
+    The arguments limit the total rows, the total characters, and the memory in bytes.
+    """
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
     with suppress(ValueError, OSError):  # not every system allows it
         resource.setrlimit(resource.RLIMIT_AS, (memory, memory))
     try:
-        for name, is_hidden, filled, links in _sheets(sys.stdin.buffer.read()):
+        for name, is_hidden, filled_rows, links in _read_sheets(sys.stdin.buffer.read()):
             rows: dict[int, list[str]] = {}
-            for line, cells in filled:
+            for line, cells in filled_rows:
                 rows[line] = cells
                 rows_left -= 1
                 text_left -= sum(map(len, cells)) + 8 * len(cells)  # an empty cell takes room too
                 if min(rows_left, text_left) < 0:
                     return TOO_MANY_ROWS if rows_left < 0 else TOO_MUCH_TEXT
-            for line, place, text in _merged(rows, links):
-                rows[line][place : place + 1] = [text]
+            for line, column, text in _fill_down(rows, links):
+                rows[line][column : column + 1] = [text]
                 text_left -= len(text)
             if text_left < 0:
                 return TOO_MUCH_TEXT
-            linked = {}
-            for line, place, address in _linked(rows, links):
-                linked[line, place] = address
-                text_left -= len(address) + 8 * place
+            url_by_cell = {}
+            for line, column, url in _cell_links(rows, links):
+                url_by_cell[line, column] = url
+                text_left -= len(url) + 8 * column
                 if text_left < 0:
                     return TOO_MUCH_TEXT
-            cells_with_links = [(*cell, address) for cell, address in linked.items()]
+            cells_with_links = [(*cell, url) for cell, url in url_by_cell.items()]
             sheet = [name, is_hidden, sorted(rows.items()), cells_with_links]
             sys.stdout.write(json.dumps(sheet) + "\n")
     except BaseException as error:  # noqa: BLE001 - a panic of calamine is no Exception
@@ -80,22 +84,22 @@ def main(rows_left: int, text_left: int, memory: int) -> int:
 
 
 def _exit_code(error: BaseException) -> int:
-    """Return the exit code for a fault of the file, and raise any other error again."""
+    """Return the exit code for an error caused by the file; re-raise any other error."""
     import python_calamine as calamine  # noqa: PLC0415 - only this process needs it
 
     if isinstance(error, calamine.PasswordError):
         return LOCKED
     # The other subclasses of CalamineError mean that we have called the library wrongly.
-    damage: set[type] = {BadZipFile, zlib.error, ET.ParseError, OSError, EOFError}
-    damage |= {calamine.CalamineError, calamine.XmlError, calamine.ZipError}
-    damage.add(calamine.WorksheetNotFound)
-    if type(error) not in damage and type(error).__name__ != "PanicException":
+    file_errors: set[type] = {BadZipFile, zlib.error, ET.ParseError, OSError, EOFError}
+    file_errors |= {calamine.CalamineError, calamine.XmlError, calamine.ZipError}
+    file_errors.add(calamine.WorksheetNotFound)
+    if type(error) not in file_errors and type(error).__name__ != "PanicException":
         raise error
     sys.stderr.write(str(error))
     return DAMAGED
 
 
-def _sheets(content: bytes) -> Iterator[tuple[str, bool, _Rows, list[_Link]]]:
+def _read_sheets(content: bytes) -> Iterator[tuple[str, bool, _Rows, list[_Link]]]:
     import python_calamine as calamine  # noqa: PLC0415 - as above
 
     if not content.startswith((b"PK", b"\xd0\xcf")):
@@ -103,7 +107,7 @@ def _sheets(content: bytes) -> Iterator[tuple[str, bool, _Rows, list[_Link]]]:
         return
     book = calamine.CalamineWorkbook.from_filelike(BytesIO(content))
     links = _zipped_links(content) if content.startswith(b"PK") else _xls_links(content)
-    # From 0.12 on, calamine wants to be asked for merged cells, and refuses that for ods.
+    # Since 0.12, calamine loads merged cells only on request, and rejects the request for ods.
     has_ranges, options = not _is_ods(content), dict[str, Any]()
     if hasattr(calamine, "MergedCellsNotLoaded"):
         options["load_merged_cells"] = has_ranges
@@ -111,12 +115,12 @@ def _sheets(content: bytes) -> Iterator[tuple[str, bool, _Rows, list[_Link]]]:
         if sheet.typ == calamine.SheetTypeEnum.WorkSheet:
             cells = book.get_sheet_by_name(sheet.name, **options)
             ranges = cells.merged_cell_ranges if has_ranges else None
-            every = cells.to_python(skip_empty_area=False)
+            grid = cells.to_python(skip_empty_area=False)
             merged = [
                 _Link(range(top + 1, bottom + 2), range(left, left + 1), "", is_merged=True)
                 for (top, left), (bottom, _right) in ranges or ()
             ]
-            rows = ((line, [*map(str, row)]) for line, row in enumerate(every, 1) if any(row))
+            rows = ((line, [*map(str, row)]) for line, row in enumerate(grid, 1) if any(row))
             is_hidden = sheet.visible != calamine.SheetVisibleEnum.Visible
             yield sheet.name, is_hidden, rows, links.get(sheet.name, []) + merged
 
@@ -125,82 +129,80 @@ def _is_ods(content: bytes) -> bool:
     return content.startswith(b"PK") and "content.xml" in ZipFile(BytesIO(content)).namelist()
 
 
-def _merged(rows: dict[int, list[str]], links: list[_Link]) -> Iterator[tuple[int, int, str]]:
-    """Yield the text of a merged cell for the rows below it, unless it may be a domain."""
+def _fill_down(rows: dict[int, list[str]], links: list[_Link]) -> Iterator[tuple[int, int, str]]:
+    """Yield (row, column, text) to repeat a merged cell downwards, unless it may be a domain."""
     lines = list(rows)
-    for area, place in ((one.lines, one.places.start) for one in links if one.is_merged):
-        text = "".join(rows.get(area.start, [])[place : place + 1])
-        if text and not _DOTTED.search(text):
+    for area, column in ((link.lines, link.places.start) for link in links if link.is_merged):
+        text = "".join(rows.get(area.start, [])[column : column + 1])
+        if text and not _DOMAIN_HINT_PATTERN.search(text):
             below = lines[bisect_left(lines, area.start + 1) : bisect_left(lines, area.stop)]
-            yield from ((line, place, text) for line in below)
+            yield from ((line, column, text) for line in below)
 
 
-def _linked(rows: dict[int, list[str]], links: list[_Link]) -> Iterator[tuple[int, int, str]]:
-    """Yield the cells with a link to the web. That of a cell which was cleared does not count."""
+def _cell_links(rows: dict[int, list[str]], links: list[_Link]) -> Iterator[tuple[int, int, str]]:
+    """Yield (row, column, URL) for each web link, ignoring links left on cleared cells."""
     lines = list(rows)
     for link in links:
         if link.is_formula:
             cells = rows.setdefault(link.lines[0], [])
             cells += [""] * (link.places.stop - len(cells))
             yield link.lines[0], link.places[0], link.address
-        elif _WEB.match(link.address):
+        elif _WEB_URL_PATTERN.match(link.address):
             for line in lines[
                 bisect_left(lines, link.lines.start) : bisect_left(lines, link.lines.stop)
             ]:
-                filled = (
-                    at for at in link.places[: len(rows[line])] if any(rows[line][at : at + 1])
-                )
-                yield from ((line, place, link.address) for place in filled)
+                filled = (i for i in link.places[: len(rows[line])] if any(rows[line][i : i + 1]))
+                yield from ((line, column, link.address) for column in filled)
 
 
 def _zipped_links(content: bytes) -> dict[str, list[_Link]]:
-    """Return the links of an xlsx or ods file by sheet; none of what is saved in another way."""
-    found = {}
-    with ZipFile(BytesIO(content)) as packed, suppress(KeyError, ET.ParseError):
-        if "content.xml" in packed.namelist():
+    """Return an xlsx or ods file's links by sheet name. Other zip formats give no links."""
+    links_by_sheet = {}
+    with ZipFile(BytesIO(content)) as zip_file, suppress(KeyError, ET.ParseError):
+        if "content.xml" in zip_file.namelist():
             if re.search(
-                rb'<text:a |HYPERLINK|rows-spanned="(?!1")', xml := packed.read("content.xml")
+                rb'<text:a |HYPERLINK|rows-spanned="(?!1")', xml := zip_file.read("content.xml")
             ):
-                found = {name: links for name, _, _, links in _xml_sheets(xml)}
-            return found
-        parts = _related(packed, "xl/workbook.xml")
-        for sheet in _elements(packed.read("xl/workbook.xml"), "sheet"):
+                links_by_sheet = {name: links for name, _, _, links in _xml_sheets(xml)}
+            return links_by_sheet
+        parts = _relationships(zip_file, "xl/workbook.xml")
+        for sheet in _elements(zip_file.read("xl/workbook.xml"), "sheet"):
             part = posixpath.join("/xl", parts[_attribute(sheet, "id")])
-            links = _xlsx_links(packed, posixpath.normpath(part).lstrip("/"))
-            found[_attribute(sheet, "name")] = list(links)
-    return found
+            links = _xlsx_links(zip_file, posixpath.normpath(part).lstrip("/"))
+            links_by_sheet[_attribute(sheet, "name")] = list(links)
+    return links_by_sheet
 
 
-def _xlsx_links(packed: ZipFile, part: str) -> Iterator[_Link]:
-    xml = packed.read(part)
+def _xlsx_links(zip_file: ZipFile, part: str) -> Iterator[_Link]:
+    xml = zip_file.read(part)
     if b"hyperlink" not in xml and b"HYPERLINK" not in xml:
         return
-    addresses = _related(packed, part)
+    urls_by_id = _relationships(zip_file, part)
     for element in _elements(xml, "row", "hyperlink"):
-        if _name(element) == "hyperlink":
-            if cells := _rectangle(_attribute(element, "ref")):
-                yield _Link(*cells, addresses.get(_attribute(element, "id"), ""))
+        if _tag_name(element) == "hyperlink":
+            if cells := _parse_range(_attribute(element, "ref")):
+                yield _Link(*cells, urls_by_id.get(_attribute(element, "id"), ""))
             continue
         for cell in element:
-            address = _in_formula(cell.findtext("{*}f"))
-            if address and (cells := _rectangle(_attribute(cell, "r"))):
-                yield _Link(*cells, address, is_formula=True)
+            url = _formula_url(cell.findtext("{*}f"))
+            if url and (cells := _parse_range(_attribute(cell, "r"))):
+                yield _Link(*cells, url, is_formula=True)
 
 
-def _related(packed: ZipFile, part: str) -> dict[str, str]:
-    """Return what the IDs in a part of an xlsx file stand for."""
+def _relationships(zip_file: ZipFile, part: str) -> dict[str, str]:
+    """Map the relationship IDs of one part of an xlsx file to their paths or URLs."""
     folder, name = posixpath.split(part)
     with suppress(KeyError):
-        found = _elements(packed.read(f"{folder}/_rels/{name}.rels"), "Relationship")
-        return {_attribute(one, "Id"): _attribute(one, "Target") for one in found}
+        elements = _elements(zip_file.read(f"{folder}/_rels/{name}.rels"), "Relationship")
+        return {_attribute(element, "Id"): _attribute(element, "Target") for element in elements}
     return {}
 
 
-def _rectangle(cells: str) -> tuple[range, range] | None:
-    """Return the lines and places of B2 or B2:C9."""
+def _parse_range(cells: str) -> tuple[range, range] | None:
+    """Return the rows and columns of a reference such as B2 or B2:C9."""
     corners = [
-        (int(line), sum((ord(char) - 64) * 26**at for at, char in enumerate(reversed(letters))))
-        for letters, line in _ADDRESS.findall(cells)
+        (int(line), sum((ord(char) - 64) * 26**i for i, char in enumerate(reversed(letters))))
+        for letters, line in _CELL_REFERENCE_PATTERN.findall(cells)
     ]
     if not corners:
         return None
@@ -211,16 +213,16 @@ def _rectangle(cells: str) -> tuple[range, range] | None:
 def _xls_links(content: bytes) -> dict[str, list[_Link]]:
     import xlrd  # noqa: PLC0415 - only old workbooks need it
 
-    with suppress(Exception):  # It raises all kinds, and calamine can still read the text.
+    with suppress(Exception):  # xlrd raises many types, and calamine can still read the text.
         return {
             sheet.name: [
                 _Link(
-                    range(one.frowx + 1, one.lrowx + 2),
-                    range(one.fcolx, one.lcolx + 1),
-                    one.url_or_path,
+                    range(link.frowx + 1, link.lrowx + 2),
+                    range(link.fcolx, link.lcolx + 1),
+                    link.url_or_path,
                 )
-                for one in sheet.hyperlink_list
-                if one.type == "url"
+                for link in sheet.hyperlink_list
+                if link.type == "url"
             ]
             for sheet in xlrd.open_workbook(
                 file_contents=content, logfile=StringIO(), ragged_rows=True
@@ -230,17 +232,17 @@ def _xls_links(content: bytes) -> dict[str, list[_Link]]:
 
 
 def _xml_sheets(xml: bytes) -> Iterator[tuple[str, bool, _Rows, list[_Link]]]:
-    """Yield the sheets of OpenDocument's XML or of Excel's from 2003, which are built alike."""
+    """Yield the sheets of OpenDocument XML or Excel 2003 XML, which have a similar structure."""
     hidden_styles, line = set(), 1
     rows: list[tuple[range, list[str]]] = []
     links: list[_Link] = []
     for element in _elements(xml, "style", "table-row", "table", "Row", "Worksheet"):
-        if _name(element) == "style":
+        if _tag_name(element) == "style":
             if any(_attribute(part, "display") == "false" for part in element):
                 hidden_styles.add(_attribute(element, "name"))
-        elif _name(element) in {"table-row", "Row"}:
-            line = _number(element, "Index", line)
-            lines = range(line, line + _number(element, "number-rows-repeated", 1))
+        elif _tag_name(element) in {"table-row", "Row"}:
+            line = _int_attribute(element, "Index", line)
+            lines = range(line, line + _int_attribute(element, "number-rows-repeated", 1))
             if cells := _xml_cells(element, lines, links):
                 rows.append((lines, cells))
             line = lines.stop
@@ -249,49 +251,49 @@ def _xml_sheets(xml: bytes) -> Iterator[tuple[str, bool, _Rows, list[_Link]]]:
             is_hidden |= "Hidden" in element.findtext(".//{*}Visible", "")
             name = _attribute(element, "name") or _attribute(element, "Name")
             width = max((len(cells) for _, cells in rows), default=0)
-            padded = ((at, row + [""] * (width - len(row))) for ats, row in rows for at in ats)
+            padded = ((n, row + [""] * (width - len(row))) for span, row in rows for n in span)
             yield name, is_hidden, padded, links
             rows, links, line = [], [], 1
 
 
 def _xml_cells(row: ET.Element, lines: range, links: list[_Link]) -> list[str]:
-    """Return the texts of a row up to the last one, and add its links."""
+    """Return a row's cell texts without trailing blanks, and append its links to `links`."""
     cells: list[str] = []
-    place = 0
+    column = 0
     for cell in row:
-        place = _number(cell, "Index", place + 1) - 1
-        count = _number(cell, "number-columns-repeated", 1)
-        places = range(min(place, MAX_COLUMNS - 1), min(place + count, MAX_COLUMNS))
-        parts = [part for part in cell if _name(part) in {"p", "Data"}]
+        column = _int_attribute(cell, "Index", column + 1) - 1
+        count = _int_attribute(cell, "number-columns-repeated", 1)
+        columns = range(min(column, MAX_COLUMNS - 1), min(column + count, MAX_COLUMNS))
+        parts = [part for part in cell if _tag_name(part) in {"p", "Data"}]
         if text := "\n".join("".join(part.itertext()) for part in parts):
-            cells += [""] * (places.start - len(cells)) + [text] * len(places)
-        within = (_attribute(one, "href") for part in parts for one in part.iterfind(".//{*}a"))
-        if address := _attribute(cell, "HRef") or next(within, ""):
-            links.append(_Link(lines, places, address))
-        elif address := _in_formula(_attribute(cell, "formula") or _attribute(cell, "Formula")):
-            links.append(_Link(lines, places, address, is_formula=True))
-        below = _number(cell, "MergeDown", 0)
-        if (height := _number(cell, "number-rows-spanned", below + 1)) > 1:
-            links.append(_Link(range(lines[0], lines[0] + height), places, "", is_merged=True))
-        place += count + _number(cell, "MergeAcross", 0)
+            cells += [""] * (columns.start - len(cells)) + [text] * len(columns)
+        hrefs = (_attribute(link, "href") for part in parts for link in part.iterfind(".//{*}a"))
+        if url := _attribute(cell, "HRef") or next(hrefs, ""):
+            links.append(_Link(lines, columns, url))
+        elif url := _formula_url(_attribute(cell, "formula") or _attribute(cell, "Formula")):
+            links.append(_Link(lines, columns, url, is_formula=True))
+        below = _int_attribute(cell, "MergeDown", 0)
+        if (height := _int_attribute(cell, "number-rows-spanned", below + 1)) > 1:
+            links.append(_Link(range(lines[0], lines[0] + height), columns, "", is_merged=True))
+        column += count + _int_attribute(cell, "MergeAcross", 0)
     return cells
 
 
-def _in_formula(formula: str | None) -> str:
-    """Return the address that a formula links to, if that is written out in it."""
-    found = _FORMULA.search(formula or "")
-    return found[1] if found and _WEB.match(found[1]) else ""
+def _formula_url(formula: str | None) -> str:
+    """Return the literal web URL in a `HYPERLINK` formula, or an empty string."""
+    match = _HYPERLINK_PATTERN.search(formula or "")
+    return match[1] if match and _WEB_URL_PATTERN.match(match[1]) else ""
 
 
 def _elements(xml: bytes, *names: str) -> Iterator[ET.Element]:
     """Yield the elements with these names as they end, and then free their memory."""
     for _, element in ET.iterparse(BytesIO(xml)):  # noqa: S314 - within our limits
-        if _name(element) in names:
+        if _tag_name(element) in names:
             yield element
             element.clear()
 
 
-def _name(element: ET.Element) -> str:
+def _tag_name(element: ET.Element) -> str:
     return element.tag.rpartition("}")[2]
 
 
@@ -300,7 +302,7 @@ def _attribute(element: ET.Element, name: str) -> str:
     return next((value for key, value in element.items() if key.rpartition("}")[2] == name), "")
 
 
-def _number(element: ET.Element, name: str, default: int) -> int:
+def _int_attribute(element: ET.Element, name: str, default: int) -> int:
     try:
         return int(_attribute(element, name) or default)
     except ValueError:
