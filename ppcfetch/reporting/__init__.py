@@ -1,4 +1,4 @@
-"""Telling people what has changed: in the inbox, notifications, client reports and evidence.
+"""Present changes in ads to users: the inbox, notifications, client reports and evidence files.
 
 Start at `inbox.news`, the simplest reader of events.
 """

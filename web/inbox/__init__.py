@@ -1,1 +1,1 @@
-"""What is new for a person: the inbox, the watchlist, messages and feeds. Start at `page`."""
+"""The site's inbox, watchlist forms, notification settings and feeds. Start reading at `page`."""

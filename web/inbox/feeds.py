@@ -1,4 +1,8 @@
-"""Feeds of what is new: for a domain, and for all that a person follows. Atom or JSON Feed."""
+"""Serve news about ads as Atom or JSON Feed, for one domain or for all that a user follows.
+
+An entry reports the events of one *check* (an update of a domain's ads), or the uses of the user's
+brand that a brand alert has found.
+"""
 
 import json
 import re
@@ -29,56 +33,58 @@ from web.inbox.summary import count_more, count_warnings, history_address
 from web.pages import blueprint
 
 DOMAIN_DAYS, LIST_DAYS = timedelta(days=30), timedelta(days=7)
-"""How far feeds look back."""
+"""How far back a domain's feed and a user's feed look."""
 ADS = 12
-"""Different ads in an entry."""
+"""The maximum number of distinct ads shown in an entry."""
 ATOM = "http://www.w3.org/2005/Atom"
 JSON_FEED = "https://jsonfeed.org/version/1.1"
 BEGINNING = datetime(2026, 1, 1, tzinfo=UTC)
-"""When a feed without entries was updated."""
+"""The fixed `updated` time of a feed without entries."""
 IDS = "http://ppcfetch.invalid"
-"""What IDs begin with instead of the site's address, which may change. It leads nowhere."""
-_NOT_XML = re.compile("[^\t\n\r\u0020-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
+"""The prefix of entry IDs. It is a dummy URL, because the site's real URL may change."""
+_INVALID_XML_PATTERN = re.compile("[^\t\n\r\u0020-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
 
 ET.register_namespace("", ATOM)
 
 
 @dataclass(frozen=True, slots=True)
 class Feed:
-    """What both formats say."""
+    """One page of a feed, independent of the output format."""
 
     title: str
     page: str
-    """The address of the page that shows the same."""
+    """The URL of the equivalent HTML page."""
     items: Sequence["Item"]
     next: str | None = None
-    """The address of the feed's next page."""
+    """The URL of the feed's next page."""
 
 
 @dataclass(frozen=True, slots=True)
 class Item:
-    """An entry, as readers show it."""
+    """One entry of a feed."""
 
     address: str
-    """Of the page that shows the same."""
+    """The URL of the equivalent HTML page."""
     title: str
     updated: datetime
     html: str
     name: str | None = None
-    """Its ID, unless that comes from its address and time."""
+    """An explicit entry ID. By default, the ID is derived from `address` and `updated`."""
 
 
 @blueprint.get("/domains/<domain>/new.<any(atom, json):kind>")
 @blueprint.get("/advertisers/<advertiser:domain>/new.<any(atom, json):kind>")
 def domain_feed(domain: str, kind: str) -> Response:
-    """Return what the last checks of a domain have found."""
+    """Serve the feed of a domain or advertiser."""
     name = target_of(domain)
     progress = services().catalogue.progress(name)  # raises if nobody has looked it up
     read = services().catalogue.read
     events = read(read_events, [name], Span(known_after=read(read_now) - DOMAIN_DAYS))
     page = url_for("domains.show", domain=name.name, _external=True)
     heading = _("New ads by {}") if name.advertiser_id else _("New ads for {}")
-    response = FORMATS[kind](_feed(heading.format(progress.title), page, events, with_domain=False))
+    response = FORMATS[kind](
+        _build_feed(heading.format(progress.title), page, events, with_domain=False)
+    )
     if progress.is_unlisted:
         response.headers["X-Robots-Tag"] = "noindex"
     return response
@@ -86,33 +92,37 @@ def domain_feed(domain: str, kind: str) -> Response:
 
 @blueprint.get("/watch/<uuid:feed>.<any(atom, json):kind>")
 def watch_feed(feed: UUID, kind: str) -> Response:
-    """Return what is new on a person's domains to anyone who knows the secret address."""
+    """Serve a user's feed. It needs no login: the UUID in the URL is the secret."""
     keep_private()
     owner = services().visits.owner_of(feed)
     if owner is None:
         raise NotFound("there is no such feed")
     events = services().catalogue.read(read_feed_events, owner, LIST_DAYS)
     page = url_for("pages.home", _external=True)
-    return FORMATS[kind](_feed(_("What is new on your domains"), page, events, with_domain=True))
+    return FORMATS[kind](
+        _build_feed(_("What is new on your domains"), page, events, with_domain=True)
+    )
 
 
-def _feed(title: str, page: str, events: Sequence[Event], *, with_domain: bool) -> Feed:
-    """Return the page of a feed that the address asks for. Its last entry counts the rest."""
-    number = whole_number(request.args.get("page")) or 1
-    found = services().catalogue.read(read_feed_page, events, number, ads=SHOWN)
+def _build_feed(title: str, page_url: str, events: Sequence[Event], *, with_domain: bool) -> Feed:
+    """Build the requested feed page. If more pages follow, a last entry counts their events."""
+    page_number = whole_number(request.args.get("page")) or 1
+    feed_page = services().catalogue.read(read_feed_page, events, page_number, ads=SHOWN)
     items = [
         _brand_item(entry)
         if entry.events[0].kind is Kind.BRAND
-        else _item(entry, with_domain=with_domain)
-        for entry in found.entries
+        else _check_item(entry, with_domain=with_domain)
+        for entry in feed_page.entries
     ]
-    if not found.rest:
-        return Feed(title, page, items)
-    following = f"{request.base_url}?page={number + 1}"
-    return Feed(title, page, [*items, _rest_item(found.rest, with_domain=with_domain)], following)
+    if not feed_page.rest:
+        return Feed(title, page_url, items)
+    next_url = f"{request.base_url}?page={page_number + 1}"
+    return Feed(
+        title, page_url, [*items, _overflow_item(feed_page.rest, with_domain=with_domain)], next_url
+    )
 
 
-def _item(entry: FeedEntry, *, with_domain: bool) -> Item:
+def _check_item(entry: FeedEntry, *, with_domain: bool) -> Item:
     first = entry.events[0]
     lines = [describe(event, first.known_at) for event in entry.events]
     ads = {ad.ids: (ad, event) for event in entry.events for ad in event.shown}.values()
@@ -137,77 +147,78 @@ def _item(entry: FeedEntry, *, with_domain: bool) -> Item:
 
 
 def _brand_item(entry: FeedEntry) -> Item:
-    found = [one.finding for one in entry.events if isinstance(one.finding, BrandNews)]
-    first, count = found[0], len(found) + entry.more
-    said = f"{first.label} {first.claim}" if count == 1 else _("{} findings").format(count)
-    moment = _moment(first.found_at)
-    page, title = "brands.show", _("Brand alert for {}: {}")
-    place: dict[str, Any] = {"domain": first.domain.name}
+    findings = [event.finding for event in entry.events if isinstance(event.finding, BrandNews)]
+    first, count = findings[0], len(findings) + entry.more
+    summary = f"{first.label} {first.claim}" if count == 1 else _("{} findings").format(count)
+    timestamp = _id_timestamp(first.found_at)
+    endpoint, title = "brands.show", _("Brand alert for {}: {}")
+    view_args: dict[str, Any] = {"domain": first.domain.name}
     if first.rival and first.quote:
-        page, title = "pages.ad", _("A rival names {}: {}")
-        place = {"advertiser_id": first.target.name, "creative_id": first.quote.creative_id}
+        endpoint, title = "pages.ad", _("A rival names {}: {}")
+        view_args = {"advertiser_id": first.target.name, "creative_id": first.quote.creative_id}
     return Item(
-        address=url_for(page, **place, found=moment, _external=True),
-        title=title.format(first.domain.unicode, said),
+        address=url_for(endpoint, **view_args, found=timestamp, _external=True),
+        title=title.format(first.domain.unicode, summary),
         updated=first.found_at,
-        html=render_template("inbox/brand_entry.html", found=found),
+        html=render_template("inbox/brand_entry.html", found=findings),
     )
 
 
-def _rest_item(events: Sequence[Event], *, with_domain: bool) -> Item:
-    """Return the entry that counts what a page leaves out. Readers show one such entry a day."""
-    latest = max(one.known_at for one in events).astimezone(UTC)
-    address = history_address(events[0].domain)
+def _overflow_item(events: Sequence[Event], *, with_domain: bool) -> Item:
+    """Return the "N more events" entry. Its ID is per day, so feed readers show it once a day."""
+    latest = max(event.known_at for event in events).astimezone(UTC)
+    url = history_address(events[0].domain)
     if with_domain:
-        first_day = min(one.day for one in events)
-        address = url_for("pages.home", since=first_day, _external=True)
+        first_day = min(event.day for event in events)
+        url = url_for("pages.home", since=first_day, _external=True)
     title = ", ".join(filter(None, (count_more(len(events)), count_warnings(events))))
-    html = render_template(
-        "inbox/feed_entry.html", lines=(), more=title, more_address=address, ads=()
-    )
+    html = render_template("inbox/feed_entry.html", lines=(), more=title, more_address=url, ads=())
     day = latest.replace(hour=0, minute=0, second=0, microsecond=0)
-    return Item(address, title, day, html, name=f"{IDS}{request.path}#more-{day:%Y%m%d}")
+    return Item(url, title, day, html, name=f"{IDS}{request.path}#more-{day:%Y%m%d}")
 
 
 def _with_ids(feed: Feed) -> Iterator[tuple[str, Item]]:
-    """Yield the entries with IDs that stay the same, so that readers show each once.
+    """Yield (ID, entry) pairs. IDs are stable, so that feed readers show each entry only once.
 
-    The time tells apart the checks of two sites, or from before and after a restore.
+    The timestamp distinguishes checks with the same number on two sites, or after a restore.
     """
-    until = services().catalogue.read(read_addresses_until)
+    legacy_until = services().catalogue.read(read_addresses_until)
     for item in feed.items:
         if item.name:
             yield item.name, item
-        elif until is not None and item.updated <= until:
+        elif legacy_until is not None and item.updated <= legacy_until:
+            # Earlier releases published this entry with its URL as the ID.
             yield item.address, item
         else:
             path = item.address.removeprefix(request.root_url)
-            yield f"{IDS}/{path}#{_moment(item.updated)}", item
+            yield f"{IDS}/{path}#{_id_timestamp(item.updated)}", item
 
 
-def _atom(feed: Feed) -> Response:
-    root = ET.Element(_name("feed"))
-    _add(root, "id", request.base_url)
-    _add(root, "title", feed.title)
-    _add(root, "updated", _time(max((item.updated for item in feed.items), default=BEGINNING)))
-    _add(_add(root, "author"), "name", "ppcfetch")
-    _add(root, "link", rel="self", href=request.base_url, type="application/atom+xml")
-    _add(root, "link", rel="alternate", href=feed.page, type="text/html")
+def _render_atom(feed: Feed) -> Response:
+    root = ET.Element(_atom_tag("feed"))
+    _add_child(root, "id", request.base_url)
+    _add_child(root, "title", feed.title)
+    _add_child(
+        root, "updated", _rfc3339(max((item.updated for item in feed.items), default=BEGINNING))
+    )
+    _add_child(_add_child(root, "author"), "name", "ppcfetch")
+    _add_child(root, "link", rel="self", href=request.base_url, type="application/atom+xml")
+    _add_child(root, "link", rel="alternate", href=feed.page, type="text/html")
     if feed.next:
-        _add(root, "link", rel="next", href=feed.next, type="application/atom+xml")
-    for name, item in _with_ids(feed):
-        entry = _add(root, "entry")
-        _add(entry, "id", name)
-        _add(entry, "title", item.title)
-        _add(entry, "updated", _time(item.updated))
-        _add(entry, "link", rel="alternate", href=item.address, type="text/html")
-        _add(entry, "content", item.html, type="html")
+        _add_child(root, "link", rel="next", href=feed.next, type="application/atom+xml")
+    for entry_id, item in _with_ids(feed):
+        entry = _add_child(root, "entry")
+        _add_child(entry, "id", entry_id)
+        _add_child(entry, "title", item.title)
+        _add_child(entry, "updated", _rfc3339(item.updated))
+        _add_child(entry, "link", rel="alternate", href=item.address, type="text/html")
+        _add_child(entry, "content", item.html, type="html")
     body = ET.tostring(root, encoding="utf-8", xml_declaration=True)
     return Response(body, mimetype="application/atom+xml")
 
 
-def _json(feed: Feed) -> Response:
-    found = {
+def _render_json(feed: Feed) -> Response:
+    document = {
         "version": JSON_FEED,
         "title": feed.title,
         "home_page_url": feed.page,
@@ -215,35 +226,37 @@ def _json(feed: Feed) -> Response:
         **({"next_url": feed.next} if feed.next else {}),
         "items": [
             {
-                "id": name,
+                "id": entry_id,
                 "url": item.address,
                 "title": item.title,
-                "date_published": _time(item.updated),
+                "date_published": _rfc3339(item.updated),
                 "content_html": item.html,
             }
-            for name, item in _with_ids(feed)
+            for entry_id, item in _with_ids(feed)
         ],
     }
-    return Response(json.dumps(found, ensure_ascii=False), mimetype="application/feed+json")
+    return Response(json.dumps(document, ensure_ascii=False), mimetype="application/feed+json")
 
 
-FORMATS: Mapping[str, Callable[[Feed], Response]] = {"atom": _atom, "json": _json}
+FORMATS: Mapping[str, Callable[[Feed], Response]] = {"atom": _render_atom, "json": _render_json}
 
 
-def _add(parent: ET.Element, name: str, text: str | None = None, **attributes: str) -> ET.Element:
+def _add_child(
+    parent: ET.Element, name: str, text: str | None = None, **attributes: str
+) -> ET.Element:
     """Add an element, without characters that XML does not allow."""
-    element = ET.SubElement(parent, _name(name), attributes)
-    element.text = text and _NOT_XML.sub("", text)
+    element = ET.SubElement(parent, _atom_tag(name), attributes)
+    element.text = text and _INVALID_XML_PATTERN.sub("", text)
     return element
 
 
-def _name(name: str) -> str:
+def _atom_tag(name: str) -> str:
     return f"{{{ATOM}}}{name}"
 
 
-def _moment(when: datetime) -> str:
+def _id_timestamp(when: datetime) -> str:
     return f"{when.astimezone(UTC):%Y%m%d%H%M%S%f}"
 
 
-def _time(when: datetime) -> str:
+def _rfc3339(when: datetime) -> str:
     return f"{when.astimezone(UTC):%Y-%m-%dT%H:%M:%SZ}"

@@ -1,7 +1,7 @@
-"""How many companies wait for a person, for the menu of every page.
+"""Supply the menu's count of companies that await the user's review.
 
-The browser remembers the count for a minute, and forgets it with every form that it sends. So
-most pages count nothing, and all processes of the site agree.
+A cookie caches the count for a minute, and any form submission invalidates it. So most pages need
+no query, and all of the site's processes show the same count.
 """
 
 import re
@@ -16,23 +16,23 @@ from web.http.visitor import cookie, require_user, services, set_cookie
 
 COOKIE = "waiting"
 LIFE = timedelta(minutes=1)
-_COUNTS = re.compile(r"([0-9]{1,9})\.([0-9]{1,9})")
+_COOKIE_PATTERN = re.compile(r"([0-9]{1,9})\.([0-9]{1,9})")
 
 
 def count_waiting(rows: int = 0) -> Waiting:
-    """Count anew, also for the menu, and return at most this many rows."""
-    found = services().catalogue.read(read_waiting, require_user().id, rows)
-    g.waiting = found
-    return found
+    """Query the pending reviews, with up to `rows` rows, and cache the counts for the menu."""
+    pending = services().catalogue.read(read_waiting, require_user().id, rows)
+    g.waiting = pending
+    return pending
 
 
 def menu_counts() -> Waiting:
-    """Return what the menu says. Without the database it says nothing."""
+    """Return the counts, from the cache if possible; zeros if the database is unavailable."""
     if "waiting" in g:
-        counted: Waiting = g.waiting
-        return counted
-    if request.method in SAFE_METHODS and (known := _COUNTS.fullmatch(cookie(COOKIE))):
-        return Waiting(int(known[1]), int(known[2]))
+        pending: Waiting = g.waiting
+        return pending
+    if request.method in SAFE_METHODS and (match := _COOKIE_PATTERN.fullmatch(cookie(COOKIE))):
+        return Waiting(int(match[1]), int(match[2]))
     try:
         return count_waiting()
     except Unavailable:
@@ -40,11 +40,11 @@ def menu_counts() -> Waiting:
 
 
 def install(app: Flask) -> None:
-    """Offer the counts to templates, and keep the browser's copy up to date."""
+    """Make `menu_counts` available to templates, and keep the cookie up to date."""
     app.add_template_global(menu_counts)
 
     @app.after_request
-    def remember(response: Response) -> Response:
+    def update_cookie(response: Response) -> Response:
         if "waiting" in g:
             set_cookie(response, COOKIE, f"{g.waiting.count}.{g.waiting.suspects}", LIFE)
         elif request.method not in SAFE_METHODS and cookie(COOKIE):

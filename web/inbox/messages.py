@@ -1,4 +1,7 @@
-"""The page where people choose messages about what is new, and the link that stops them."""
+"""Views for the notification settings page and the unsubscribe link.
+
+A subscription sends a user news about ads by e-mail or webhook. In routes, `number` is its ID.
+"""
 
 import re
 from collections.abc import Sequence
@@ -33,7 +36,7 @@ TIMES = {
     Rhythm.DAILY.value: _("Every day"),
     **{str(number): _("Every {}").format(day) for number, day in enumerate(DAYS, start=1)},
 }
-"""What can be chosen, by the value of the field: a rhythm, or the number of a weekday."""
+"""The labels of the form's `time` field, by value: "at once", "daily" or a weekday's number."""
 AREAS = (
     "Africa",
     "America",
@@ -54,98 +57,100 @@ SERVICES = {
     Service.GOOGLE_CHAT: "Google Chat",
     Service.MATTERMOST: "Mattermost",
 }
-_INTERNAL = re.compile(rf"(?:gave up after \d+ attempts: )?{UNEXPECTED} ")
+_INTERNAL_ERROR_PATTERN = re.compile(rf"(?:gave up after \d+ attempts: )?{UNEXPECTED} ")
 
 blueprint = Blueprint("messages", __name__, url_prefix="/messages")
 
 
 @blueprint.get("")
 def show() -> Answer:
-    """List the person's subscriptions, with forms to change them and to add one."""
-    return _page()
+    """List the user's subscriptions, with forms to change them and to add one."""
+    return _settings_page()
 
 
 @blueprint.post("")
 def add() -> Answer:
-    """Add a subscription. The secret of a webhook is only shown in this answer.
+    """Add a subscription. The secret of a webhook is shown only in this response.
 
-    A weekly e-mail shows the running ads, so it comes every week unless the form says otherwise.
+    A weekly e-mail has a table of running ads, so by default it is sent even without news.
     """
     webhook = request.form.get("webhook", "").strip()
     by_mail = request.form.get("channel") != "webhook"
-    choice, quiet = _choice(), request.form.get("quiet")
+    choice, if_no_news = _parse_options(), request.form.get("quiet")
     is_weekly_mail = by_mail and choice.rhythm is Rhythm.WEEKLY
-    if quiet == "send" or (is_weekly_mail and quiet != "skip"):
+    if if_no_news == "send" or (is_weekly_mail and if_no_news != "skip"):
         choice = replace(choice, even_if_nothing=True)
     try:
         secret = _subscriptions().add(require_user().id, choice, None if by_mail else webhook)
-    except NotAllowedNow as refused:
-        return _page(problem=str(refused))
-    # A chat checks no signatures. A workflow of Teams may be a program that does.
+    except NotAllowedNow as error:
+        return _settings_page(problem=str(error))
+    # Chat services verify no signatures and need no secret, but a Teams workflow might.
     if secret is None or service_of(webhook) not in {Service.OTHER, Service.TEAMS}:
-        return _done(_("Saved."))
-    return _page(secret=secret)
+        return _redirect_with(_("Saved."))
+    return _settings_page(secret=secret)
 
 
 @blueprint.post("/<int:number>/change")
 def change(number: int) -> Answer:
-    """Change what a subscription is about, and when messages are sent."""
-    _subscriptions().change(require_user().id, number, _choice())
-    return _done(_("Saved."))
+    """Change a subscription's domain list and schedule."""
+    _subscriptions().change(require_user().id, number, _parse_options())
+    return _redirect_with(_("Saved."))
 
 
 @blueprint.post("/<int:number>/pause")
 def pause(number: int) -> Answer:
     """Stop a subscription until it is resumed."""
     _subscriptions().pause(require_user().id, number)
-    return _done(_("Paused. What is new in the meantime is sent when you resume."))
+    return _redirect_with(_("Paused. What is new in the meantime is sent when you resume."))
 
 
 @blueprint.post("/<int:number>/resume")
 def resume(number: int) -> Answer:
-    """Continue a subscription."""
+    """Resume a paused subscription."""
     _subscriptions().resume(require_user().id, number)
-    return _done(_("Resumed."))
+    return _redirect_with(_("Resumed."))
 
 
 @blueprint.post("/<int:number>/delete")
 def delete(number: int) -> Answer:
     """Delete a subscription."""
     _subscriptions().delete(require_user().id, number)
-    return _done(_("Deleted."))
+    return _redirect_with(_("Deleted."))
 
 
 @blueprint.post("/<int:number>/test")
 def test(number: int) -> Answer:
-    """Send a message now."""
+    """Queue a test notification."""
     _subscriptions().test(require_user().id, number)
-    return _done(_("A test notification is on its way. If it does not arrive, this page says why."))
+    return _redirect_with(
+        _("A test notification is on its way. If it does not arrive, this page says why.")
+    )
 
 
 @blueprint.post("/time-zone")
 def set_time_zone() -> Answer:
-    """Store the time zone in which the person reads times."""
+    """Save the user's time zone."""
     _subscriptions().set_time_zone(require_user().id, request.form.get("zone", ""))
-    return _done(_("Saved."))
+    return _redirect_with(_("Saved."))
 
 
 @blueprint.get("/stop/<token>")
 def ask_stop(token: str) -> Answer:
-    """Show the button that stops the messages of a link. Mail programs may open links."""
+    """Ask for confirmation before unsubscribing, because mail clients may prefetch links."""
     return _stop_page(token)
 
 
 @blueprint.post("/stop/<token>")
 def stop(token: str) -> Answer:
-    """Stop the messages of a link, also when a mail program asks for it (RFC 8058)."""
+    """Unsubscribe, from the confirmation page or by a mail client's one-click POST (RFC 8058)."""
     _subscriptions().stop(token)
     return _stop_page(token)
 
 
 def problem_of(subscription: Subscription) -> str:
-    """Return why the last notification was not sent, without what is only for operators."""
-    said = subscription.problem or ""
-    return public_error(said) if _INTERNAL.match(said) else said
+    """Return why the last notification failed, hiding the details of internal errors."""
+    problem = subscription.problem or ""
+    return public_error(problem) if _INTERNAL_ERROR_PATTERN.match(problem) else problem
 
 
 def _stop_page(token: str) -> Answer:
@@ -153,25 +158,25 @@ def _stop_page(token: str) -> Answer:
     return make_response(render_template("inbox/stop_messages.html", token=token, stopped=stopped))
 
 
-def _page(problem: str | None = None, secret: str | None = None) -> Answer:
-    """Return the page, with what was typed if that was refused."""
-    user, found = require_user().id, _subscriptions()
-    zone = found.time_zone_of(user)
+def _settings_page(problem: str | None = None, secret: str | None = None) -> Answer:
+    """Render the settings page. With a `problem`, refill the form and respond with status 422."""
+    user, store = require_user().id, _subscriptions()
+    zone = store.time_zone_of(user)
     page = render_template(
         "inbox/messages.html",
-        subscriptions=found.of(user),
-        unscheduled=found.unscheduled(user, watched=site().schedule_every is not None),
-        lists=found.lists_of(user),
+        subscriptions=store.of(user),
+        unscheduled=store.unscheduled(user, watched=site().schedule_every is not None),
+        lists=store.lists_of(user),
         describe_rhythm=describe_rhythm,
-        chosen_time=_chosen_time,
+        chosen_time=_time_field_value,
         masked=masked,
         service=lambda address: SERVICES.get(service_of(address)),
         problem_of=problem_of,
         times=TIMES,
         hours=range(HOURS),
         zone=zone,
-        zones=_zones(zone),
-        local=lambda moment: _local(moment, zone),
+        zones=_zone_choices(zone),
+        local=lambda moment: _format_local_time(moment, zone),
         sends_mail=site().sends_mail,
         typed=request.form if problem else {},
         problem=problem,
@@ -180,39 +185,40 @@ def _page(problem: str | None = None, secret: str | None = None) -> Answer:
     return make_response(page, HTTPStatus.UNPROCESSABLE_ENTITY if problem else HTTPStatus.OK)
 
 
-def _choice() -> Choice:
-    """Read what a form says. Values that it does not offer become the usual ones."""
-    time, usual = request.form.get("time", ""), Choice()
-    rhythm = next((one for one in Rhythm if one == time), Rhythm.WEEKLY)
-    hour = request.form.get("hour", usual.hour, type=int)
+def _parse_options() -> Choice:
+    """Parse the subscription form. Invalid values fall back to the defaults."""
+    time, defaults = request.form.get("time", ""), Choice()
+    rhythm = next((option for option in Rhythm if option == time), Rhythm.WEEKLY)
+    hour = request.form.get("hour", defaults.hour, type=int)
     return Choice(
         list_id=request.form.get("list", type=int),
         rhythm=rhythm,
-        weekday=int(time) if time in TIMES and time.isdecimal() else usual.weekday,
-        hour=hour if hour in range(HOURS) else usual.hour,
+        weekday=int(time) if time in TIMES and time.isdecimal() else defaults.weekday,
+        hour=hour if hour in range(HOURS) else defaults.hour,
         even_if_nothing="even_if_nothing" in request.form,
     )
 
 
-def _chosen_time(choice: Choice) -> str:
+def _time_field_value(choice: Choice) -> str:
     return str(choice.weekday) if choice.rhythm is Rhythm.WEEKLY else choice.rhythm
 
 
-def _zones(current: str) -> Sequence[str]:
-    found = ["UTC", *(name for name in time_zones() if name.startswith(AREAS))]
-    return found if current in found else [current, *found]
+def _zone_choices(current: str) -> Sequence[str]:
+    zones = ["UTC", *(name for name in time_zones() if name.startswith(AREAS))]
+    return zones if current in zones else [current, *zones]
 
 
-def _local(moment: datetime, zone: str) -> str:
-    known = ZoneInfo(zone if is_time_zone(zone) else "UTC")
-    return format_datetime(moment, "EEE d MMM, HH:mm", tzinfo=known, locale=LOCALE)
+def _format_local_time(moment: datetime, zone: str) -> str:
+    tzinfo = ZoneInfo(zone if is_time_zone(zone) else "UTC")
+    return format_datetime(moment, "EEE d MMM, HH:mm", tzinfo=tzinfo, locale=LOCALE)
 
 
-def _done(words: str) -> Answer:
+def _redirect_with(confirmation: str) -> Answer:
+    """Redirect to the form's `next` page or the settings page, with a flash message."""
     response = redirect(
         safe_path(request.form.get("next"), url_for("messages.show")), HTTPStatus.SEE_OTHER
     )
-    leave_note(response, Note(words))
+    leave_note(response, Note(confirmation))
     return response
 
 

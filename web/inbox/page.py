@@ -1,4 +1,9 @@
-"""The inbox: the unread news by list, what is to decide, and what is not working."""
+"""Render the inbox, the start page of a signed-in user.
+
+It shows unread news about the followed domains' ads, companies that await the user's review, and
+problems with *checks* (updates of a domain's ads). `web.inbox.selection` parses the URL's filters.
+`?all=decisions` and `?all=watched` expand one section.
+"""
 
 from datetime import date, datetime
 from functools import cache, partial
@@ -45,68 +50,79 @@ from web.inbox.summary import choices, count_new_ads, count_warnings, title_of
 from web.rendering.agreements import open_questions
 
 DECISIONS = 2
-"""Rows beside the news."""
+"""The number of companies to review that are shown beside the news."""
 WATCHED, MORE_WATCHED = 10, 500
-"""Watched domains with a button of their own."""
+"""How many watched domains are listed, normally and in the expanded section."""
 AT_ONCE = 20
-"""Domains that a form may name."""
-_FIRST_CHECKS = 5
-"""Domains that are named with the day when their tracking began."""
+"""The maximum number of domains in one form submission."""
+_MAX_NEWLY_TRACKED = 5
+"""How many domains are listed with the day on which their tracking began."""
 
 
 def show() -> str:
-    """Show the news, what to decide, and what is not working. Looking marks nothing as read."""
-    whole = request.args.get("all")
-    waiting = count_waiting(decisions.PAGE if whole == "decisions" else DECISIONS)
+    """Render the inbox. Viewing it does not mark anything as read."""
+    expanded = request.args.get("all")
+    waiting = count_waiting(decisions.PAGE if expanded == "decisions" else DECISIONS)
+    # The page's script is reloading only the review rows.
     if rows.is_in_place():
-        return render_template("inbox/update.html", waiting=waiting, whole=whole, is_update=True)
+        return render_template("inbox/update.html", waiting=waiting, whole=expanded, is_update=True)
     user, read = require_user().id, services().catalogue.read
-    visit = _visit(user)
+    visit = _record_visit(user)
     selection, since, now = selection_of(visit), since_of(visit), read(read_now)
     chosen_list = services().lists.get(selection.list_id, user) if selection.list_id else None
-    found = read(read_scope, user, since, now - site().stale_window)
-    if _is_unread(selection) and "count" not in request.args:
-        selection = read(bound_unread, user, found.domains, selection, since=since)
-    news = read(read_inbox_news, user, found.domains, selection)
-    compared = read(read_domains, user, chosen_list.id) if chosen_list else found.domains
-    has_rows = selection.page == 1 and whole != "decisions"
-    listed = MORE_WATCHED if whole == "watched" else WATCHED
-    watched = services().watches.of(user, listed + 1)
-    watched_lists = read(read_checked_lists, user, listed + 1)
+    followed = read(read_scope, user, since, now - site().stale_window)
+    if _selects_unread(selection) and "count" not in request.args:
+        selection = read(bound_unread, user, followed.domains, selection, since=since)
+    news = read(read_inbox_news, user, followed.domains, selection)
+    table_domains = read(read_domains, user, chosen_list.id) if chosen_list else followed.domains
+    shows_table = selection.page == 1 and expanded != "decisions"
+    watch_limit = MORE_WATCHED if expanded == "watched" else WATCHED
+    watched = services().watches.of(user, watch_limit + 1)
+    watched_lists = read(read_checked_lists, user, watch_limit + 1)
     look_ups = read(read_look_ups, user)
-    every = site().schedule_every
-    may_be_late = found.longest_unchecked > 2 * min(every or DAY, DAY)
-    late = read(read_late_watches, user, every) if may_be_late else ()
-    began = news.began[:_FIRST_CHECKS]
-    named = [one.domain for some in (began, found.failures, watched, look_ups) for one in some]
+    interval = site().schedule_every
+    # Skip the query for late checks if every domain was checked recently.
+    may_be_late = followed.longest_unchecked > 2 * min(interval or DAY, DAY)
+    late_watches = read(read_late_watches, user, interval) if may_be_late else ()
+    newly_tracked = news.began[:_MAX_NEWLY_TRACKED]
+    named_domains = [
+        item.domain
+        for items in (newly_tracked, followed.failures, watched, look_ups)
+        for item in items
+    ]
+    # Large domains whose first check waits for the user to agree to its cost.
     questions = open_questions()
-    asked = [check.domain for check in questions.checks] if questions else []
-    explanations = read(explain_late, user, late) if late else ()
+    need_consent = [check.domain for check in questions.checks] if questions else []
+    explanations = read(explain_late, user, late_watches) if late_watches else ()
     late_notes = [note for note in explanations if not note.interval]
-    explained = {*asked, *(domain for note in late_notes for domain in note.titles)}
+    explained = {*need_consent, *(domain for note in late_notes for domain in note.titles)}
     busiest = None
-    if has_rows:
+    if shows_table:
         busiest = read_busiest_rows(
-            compared, user, archive_day(now), partly_read=found.partly_read, explained=explained
+            table_domains,
+            user,
+            archive_day(now),
+            partly_read=followed.partly_read,
+            explained=explained,
         )
     return render_template(
         "inbox/page.html",
         questions=questions,
         waiting=waiting,
-        whole=whole,
-        found=found,
-        stoppages=read(read_stoppages, user, follows=bool(found.count)),
+        whole=expanded,
+        found=followed,
+        stoppages=read(read_stoppages, user, follows=bool(followed.count)),
         late=late_notes,
         growth=read(read_growth, user) if site().source.is_billed else "",
         news=news,
         busiest=busiest,
         now=now,
         chosen_list=chosen_list,
-        titles=read(read_titles, [*named, *asked, *found.unchecked_names]),
-        watched=watched[:listed],
-        rivals=read(read_rivals, user, [one.domain for one in watched]) if watched else (),
-        watched_lists=watched_lists[:listed],
-        has_more_watched=max(len(watched), len(watched_lists)) > listed,
+        titles=read(read_titles, [*named_domains, *need_consent, *followed.unchecked_names]),
+        watched=watched[:watch_limit],
+        rivals=read(read_rivals, user, [watch.domain for watch in watched]) if watched else (),
+        watched_lists=watched_lists[:watch_limit],
+        has_more_watched=max(len(watched), len(watched_lists)) > watch_limit,
         look_ups=look_ups,
         feed=visit.feed,
         subscriptions=services().subscriptions.of(user),
@@ -116,16 +132,16 @@ def show() -> str:
         full_alerts=read(read_full_alerts, user),
         most_pages=site().pages_per_day,
         pages_read=read(pages_read, user, site().pages_per_day) if site().pages_per_day else 0,
-        schedule=every,
+        schedule=interval,
         examples=[DomainName(example) for example in site().examples],
         title=_title(selection, since, now),
         choices=choices(since, visit.before, now),
-        **_news(news, found, selection, now),
+        **_news_context(news, followed, selection, now),
     )
 
 
 def since_of(visit: Visit) -> datetime:
-    """Return the day in the address, otherwise when the news was last marked as read."""
+    """Return when the news starts: at `?since=`, else when last marked as read, else a week ago."""
     return services().catalogue.read(read_since, chosen_day(), visit.before)
 
 
@@ -135,35 +151,39 @@ def _title(selection: Selection, since: datetime, now: datetime) -> str:
     return _("What was new") if "after" in request.args else title_of(since, now)
 
 
-def _is_unread(selection: Selection) -> bool:
+def _selects_unread(selection: Selection) -> bool:
     return not selection.span.first_day and "after" not in request.args
 
 
-def _news(news: InboxNews, found: Scope, selection: Selection, now: datetime) -> dict[str, object]:
-    """Return what the template needs to show the news."""
-    due, is_whole = found.unchecked_names, selection.list_id is None
-    requested = services().requesters.active_of(require_user().id, MAX_WATCHES) if due else ()
+def _news_context(
+    news: InboxNews, followed: Scope, selection: Selection, now: datetime
+) -> dict[str, object]:
+    """Return the template variables of the news section."""
+    unchecked, is_all_lists = followed.unchecked_names, selection.list_id is None
+    requested = services().requesters.active_of(require_user().id, MAX_WATCHES) if unchecked else ()
     first_day, counted_from = selection.span.first_day, selection.span.counted_from
-    is_unread = _is_unread(selection)
-    # Further pages end where this one does, so that nothing is marked that was on none of them.
-    kept = {
+    is_unread = _selects_unread(selection)
+    # Pin `until` in links to further pages, so that news that arrives meanwhile is not marked read.
+    url_args = {
         "since": first_day,
         "after": None if is_unread else selection.span.after,
         "until": None if first_day else news.position,
         "list": selection.list_id,
         "count": "all" if "count" in request.args else None,
     }
-    began = group(news.began[:_FIRST_CHECKS], lambda one: one.day)
+    began = group(news.began[:_MAX_NEWLY_TRACKED], lambda event: event.day)
     return {
-        "here_with": lambda **changed: url_for("pages.home", **kept | changed),
+        "here_with": lambda **overrides: url_for("pages.home", **url_args | overrides),
         "file": url_for("watch_list.download", since=first_day),
         "selection": selection,
-        "can_mark": is_unread and is_whole and bool(news.events or news.began or counted_from),
+        "can_mark": is_unread and is_all_lists and bool(news.events or news.began or counted_from),
         "counted_from": counted_from and name_day(counted_from, archive_day(now)),
-        "new_ads": count_new_ads(news.events, found.count if is_whole else None),
-        "began": {since_tracking_began(day, archive_day(now)): own for day, own in began.items()},
-        "more_began": len(news.began[_FIRST_CHECKS:]),
-        "outdated": [domain for domain in due if domain not in requested][:AT_ONCE],
+        "new_ads": count_new_ads(news.events, followed.count if is_all_lists else None),
+        "began": {
+            since_tracking_began(day, archive_day(now)): events for day, events in began.items()
+        },
+        "more_began": len(news.began[_MAX_NEWLY_TRACKED:]),
+        "outdated": [domain for domain in unchecked if domain not in requested][:AT_ONCE],
         "opening": tell_opening(news.opening, news.events),
         "set_aside": set_aside,
         "describe": describe_row,
@@ -179,12 +199,12 @@ def _news(news: InboxNews, found: Scope, selection: Selection, now: datetime) ->
 
 
 def _noticed_on(selection: Selection, event: Event) -> date | None:
-    """Return when a stop or a cutback became news, which is weeks after the day that it names."""
+    """Return the day a drop in ads was detected, weeks after it began; None if not to be shown."""
     is_late = event.kind in FALLS and not selection.span.first_day
     return archive_day(event.known_at) if is_late else None
 
 
-def _visit(user_id: int) -> Visit:
-    """Return the present visit, and note it if a person looks, not a browser that looks ahead."""
-    is_ahead = request.method == "HEAD" or "prefetch" in request.headers.get("Sec-Purpose", "")
-    return services().visits.read(user_id) if is_ahead else services().visits.note(user_id)
+def _record_visit(user_id: int) -> Visit:
+    """Return the user's visit state, and record this visit unless the browser is prefetching."""
+    is_prefetch = request.method == "HEAD" or "prefetch" in request.headers.get("Sec-Purpose", "")
+    return services().visits.read(user_id) if is_prefetch else services().visits.note(user_id)

@@ -1,7 +1,7 @@
-"""The inbox's rows of the followed domains with the most running ads.
+"""Render the inbox's table of the followed domains with the most running ads.
 
-A process keeps the finished rows until the data of one of their domains, the viewer's verdicts on
-those domains or the day has changed.
+Each process caches the HTML until a shown domain's data, the viewer's verdicts on its advertisers
+or the date changes.
 """
 
 from collections.abc import Collection, Mapping, Sequence
@@ -22,15 +22,15 @@ from web.http.visitor import services, site
 from web.rendering.facts import show_side_by_side
 from web.rendering.uncharted import Uncharted, read_uncharted
 
-_ROWS = 6
-"""With a chart, and as many of partly read domains."""
+_MAX_ROWS = 6
+"""The limit applies separately to domains with a chart and to partly checked domains."""
 _SEE_NOTE = _("No chart yet: see the note at the top of this page.")
 
 
 @dataclass(frozen=True, slots=True)
-class _Busiest:
+class _BusiestTable:
     rows: str
-    """Finished HTML."""
+    """The rendered HTML."""
     count: int
     more: int
     """How many of the domains have no row."""
@@ -43,31 +43,32 @@ def read_busiest_rows(
     *,
     partly_read: Sequence[str] = (),
     explained: Collection[DomainName] = (),
-) -> _Busiest | None:
-    """Return the rows for the last 30 days, or None if no domain has been counted.
+) -> _BusiestTable | None:
+    """Return the table for the last 30 days, or None if no domain has an ad count.
 
-    `explained` are the domains about which the page already has a note.
+    `partly_read` domains have no chart, because their first check is incomplete. Their rows give
+    the reason, unless a note on the page has `explained` it already.
     """
     read = services().catalogue.read
-    busiest, version = read(read_busiest_with_version, domains, viewer, today, most=_ROWS)
-    compared = set(partly_read).intersection(domains)
-    waiting = [DomainName(name) for name in partly_read if name in compared][:_ROWS]
+    busiest, version = read(read_busiest_with_version, domains, viewer, today, most=_MAX_ROWS)
+    incomplete = set(partly_read).intersection(domains)
+    partial = [DomainName(name) for name in partly_read if name in incomplete][:_MAX_ROWS]
     uncharted = {
         domain: replace(row, reason=_SEE_NOTE) if domain in explained else row
-        for domain, row in read_uncharted(waiting).items()
+        for domain, row in read_uncharted(partial).items()
     }
     if not (count := len(busiest) + len(uncharted)):
         return None
-    shown, every = [*busiest, *map(str, waiting)], site().schedule_every
-    slowed = read(read_slowed_intervals, viewer, every, shown) if viewer else {}
+    shown, schedule = [*busiest, *map(str, partial)], site().schedule_every
+    slowed = read(read_slowed_intervals, viewer, schedule, shown) if viewer else {}
     intervals = {name: duration(interval) for name, interval in slowed.items()}
     version = version, uncharted, intervals
     cache, key = page_cache().inbox_rows, (request.script_root, viewer, *busiest)
-    rows = cache.get(key, version)
-    if rows is None:
-        rows = _render(busiest, uncharted, intervals, viewer=viewer, today=today)
-        cache.put(key, version, rows, len(rows))
-    return _Busiest(rows, count, len(domains) - count)
+    html = cache.get(key, version)
+    if html is None:
+        html = _render(busiest, uncharted, intervals, viewer=viewer, today=today)
+        cache.put(key, version, html, len(html))
+    return _BusiestTable(html, count, len(domains) - count)
 
 
 def _render(
@@ -79,11 +80,11 @@ def _render(
     today: date,
 ) -> str:
     read = services().catalogue.read
-    facts = read(read_facts_of_busiest, busiest, Period.until(today), viewer, most=_ROWS)
+    facts = read(read_facts_of_busiest, busiest, Period.until(today), viewer, most=_MAX_ROWS)
     side_by_side = get_template_attribute("parts/rivals.html", "side_by_side")
     shown = {**show_side_by_side(facts, today, today), **dict.fromkeys(uncharted)}
     names = read(read_brand_names, [*shown])
-    rows: str = side_by_side(
+    html: str = side_by_side(
         shown, names, root=request.script_root, uncharted=uncharted, intervals=intervals
     )
-    return rows
+    return html

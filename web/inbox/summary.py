@@ -1,4 +1,4 @@
-"""How the inbox is summed up: its title, other days to look back to, and its first sentence."""
+"""Format the headings and summary phrases of the inbox, its feeds and its CSV download."""
 
 from collections.abc import Mapping, Sequence
 from datetime import UTC, date, datetime, timedelta
@@ -20,39 +20,42 @@ DAY = timedelta(days=1)
 
 
 def title_of(since: datetime, now: datetime) -> str:
-    """Return the heading: since a day, or since an hour of today."""
+    """Return the heading "New since ...", with a day, or with a time if `since` is today."""
     if since.date() == now.date() and since != _midnight(now.date()):
         return _("New since {} UTC").format(f"{since:%H:%M}")
     return _("New since {}").format(since_day(since, now))
 
 
 def choices(since: datetime, before: datetime | None, now: datetime) -> Mapping[str, date | None]:
-    """Return other days to look back to, by their words. None stands for what is unread."""
+    """Return alternative start days for the news by label: Monday, the 1st, and 30 days ago.
+
+    `before` is when the user last read the news. That option has the value None.
+    """
     today = archive_day(now)
     monday = today - (today.weekday() or 7) * DAY
     month = today.replace(day=1) if today.day > 1 else (today - DAY).replace(day=1)
     days = sorted({monday, month, today - 30 * DAY} - {since.date()}, reverse=True)
-    found: dict[str, date | None] = {name_day(day, today): day for day in days}
+    days_by_label: dict[str, date | None] = {name_day(day, today): day for day in days}
     if before is not None and since != before:
-        return {_("you last read it"): None, **found}
-    return found
+        return {_("you last read it"): None, **days_by_label}
+    return days_by_label
 
 
 def count_warnings(events: Sequence[Event]) -> str:
-    """Return how many of some merged events are warnings; nothing if none is."""
+    """Return a phrase such as "2 warnings", or "" if no event is a warning."""
     count = sum(map(is_warning, events))
     return plural(count, "{} warning", "{} warnings") if count else ""
 
 
 def count_new_ads(events: Sequence[Event], followed: int | None) -> str:
-    """Return how many ads are new, and on how many of the followed domains; nothing if none is."""
-    targets = {one.domain for one in events if one.new_ads}
+    """Return a phrase such as "5 new ads on 2 of your 8 domains", or "" if there are none."""
+    targets = {event.domain for event in events if event.new_ads}
     if not targets:
         return ""
     if any(target.advertiser_id for target in targets):
         # No number: an ad may be new for both its domain and its advertiser.
         return _("There are new ads for {}").format(count_targets(list(targets)))
-    ads = plural(sum(one.new_ads for one in events), "{} new ad", "{} new ads")
+    ads = plural(sum(event.new_ads for event in events), "{} new ad", "{} new ads")
     if followed is None:
         return _("{} on {}").format(ads, count_targets(list(targets)))
     if followed == 1:
@@ -61,7 +64,7 @@ def count_new_ads(events: Sequence[Event], followed: int | None) -> str:
 
 
 def sentences_of(watched: Watched, now: datetime) -> Sequence[str]:
-    """Return the news of a domain, the worst first, and where the rest of it is."""
+    """Return a sentence per event of a domain, then a link to omitted events and any failure."""
     status = watched.status
     sentences = [str(describe(event, now)) for event in watched.events]
     if watched.more:
@@ -72,12 +75,12 @@ def sentences_of(watched: Watched, now: datetime) -> Sequence[str]:
 
 
 def count_more(events: int) -> str:
-    """Return how many events are not named."""
+    """Return a phrase such as "3 more events"."""
     return plural(events, "{} more event", "{} more events")
 
 
 def history_address(domain: DomainName) -> str:
-    """Return the whole address of the page that lists all events of a domain."""
+    """Return the absolute URL of the page that lists all events of a domain."""
     return url_for("domains.show_history", domain=domain.name, _external=True)
 
 

@@ -1,4 +1,8 @@
-"""The forms that change what a person watches, and the file of what is new there."""
+"""Routes under /watch: the inbox, its forms, and its news as a CSV download.
+
+To *watch* a domain is to have it *checked* regularly (its ads are fetched from Google's ad
+archive), and to see the changes in the inbox.
+"""
 
 import csv
 import re
@@ -32,7 +36,7 @@ COLUMNS = (
     *("domain", "what_is_new", "new", "gone_quiet", "active"),
     *("checked_at", "not_read_completely_since", "also_new", "tracked_since", "running_ads"),
 )
-_BETWEEN = re.compile(r"[\s,;]+")
+_SEPARATOR_PATTERN = re.compile(r"[\s,;]+")
 
 
 blueprint = Blueprint("watch_list", __name__)
@@ -46,36 +50,36 @@ def show() -> str:
 
 @blueprint.get("/watch.csv")
 def download() -> Response:
-    """Return the table as a file, with all watched domains."""
+    """Return a CSV file with the news and ad counts of each followed domain."""
     user = require_user()
     visit = services().visits.read(user.id)
     since = inbox.since_of(visit)
-    found = services().catalogue.read(read_news_page, user.id, selection_of(visit), since)
+    news = services().catalogue.read(read_news_page, user.id, selection_of(visit), since)
     file = StringIO()
     writer = csv.writer(file, lineterminator="\n")
     writer.writerow(COLUMNS)
-    writer.writerows(map(harmless, _row(one, found.now)) for one in found.domains)
+    writer.writerows(map(harmless, _csv_row(watched, news.now)) for watched in news.domains)
     response = Response(BYTE_ORDER_MARK + file.getvalue().encode(), mimetype="text/csv")
-    name = f"watchlist-since-{since:%Y-%m-%d}.csv"
-    response.headers["Content-Disposition"] = f"attachment; filename={name}"
+    filename = f"watchlist-since-{since:%Y-%m-%d}.csv"
+    response.headers["Content-Disposition"] = f"attachment; filename={filename}"
     return response
 
 
 @blueprint.post("/watch")
 def add() -> Answer:
-    """Add domains, and have those checked that are outdated. If one is invalid, none is added."""
+    """Watch the submitted domains and check the outdated ones. An invalid domain rejects all."""
     response = redirect(url_for("pages.home"), HTTPStatus.SEE_OTHER)
     domains, role = _domains_in_form(), sent_role() if "role" in request.form else None
     cost = cost_of_watch(domains)
     refusal = requests().watch(domains, require_user().id, role)
-    done = refusal or _("Added. Outdated ones are being checked in the background.")
-    leave_note(response, Note(f"{done} {cost}".strip()))
+    outcome = refusal or _("Added. Outdated ones are being checked in the background.")
+    leave_note(response, Note(f"{outcome} {cost}".strip()))
     return response
 
 
 @blueprint.post("/watch/agree")
 def agree() -> Answer:
-    """Let the first checks whose price the inbox has shown use the person's share."""
+    """Record the user's consent to the cost of the first checks, as shown in the inbox."""
     agree_as_sent()
     response = redirect(url_for("pages.home"), HTTPStatus.SEE_OTHER)
     leave_note(response, Note(_("Agreed. What fits your share is read now, the cheapest first.")))
@@ -84,23 +88,23 @@ def agree() -> Answer:
 
 @blueprint.post("/watch/read")
 def mark_read() -> Answer:
-    """Mark the news as read that the inbox had when it was shown, and none that came since."""
+    """Mark news as read up to `position`, the newest event when the inbox was rendered."""
     user_id, position = require_user().id, whole_number(request.form.get("position"))
     if position is None:
         abort(HTTPStatus.BAD_REQUEST)
     visit = services().visits.read(user_id)
     services().visits.mark_read(user_id, position)
     response = redirect(url_for("pages.home"), HTTPStatus.SEE_OTHER)
-    again = url_for("pages.home", since=archive_day(inbox.since_of(visit)))
+    reread_url = url_for("pages.home", since=archive_day(inbox.since_of(visit)))
     if visit.seen_position is not None:
-        again = url_for("pages.home", after=visit.seen_position, until=position)
-    leave_note(response, Note(_("Marked as read."), again))
+        reread_url = url_for("pages.home", after=visit.seen_position, until=position)
+    leave_note(response, Note(_("Marked as read."), reread_url))
     return response
 
 
 @blueprint.post("/watch/checks")
 def check() -> Answer:
-    """Have the outdated ones among some domains checked."""
+    """Request checks of the submitted domains that are outdated."""
     requests().check_outdated(_domains_in_form(), require_user().id)
     response = redirect(url_for("pages.home"), HTTPStatus.SEE_OTHER)
     leave_note(response, Note(_("They are being checked, ahead of background work.")))
@@ -109,21 +113,22 @@ def check() -> Answer:
 
 @blueprint.post("/watch/feed")
 def renew_feed() -> Answer:
-    """Change the address of the person's feed, because others may know the old one."""
+    """Replace the secret URL of the user's feed, in case it has leaked."""
     services().visits.renew_feed(require_user().id)
     return redirect(url_for("pages.home", _anchor="feed"), HTTPStatus.SEE_OTHER)
 
 
-def _row(watched: Watched, now: datetime) -> Sequence[object]:
+def _csv_row(watched: Watched, now: datetime) -> Sequence[object]:
     status = watched.status
     first, *others = sentences_of(watched, now) or [""]
-    is_known = status.checked_at and (status.new or not status.failing_since)
+    # Leave counts blank where a zero could just mean that checks are missing or failing.
+    has_counts = status.checked_at and (status.new or not status.failing_since)
     times = (status.checked_at, status.failing_since)
     return (
         status.domain.name,
         first,
-        status.new if is_known else "",
-        status.quiet if is_known else "",
+        status.new if has_counts else "",
+        status.quiet if has_counts else "",
         status.active if status.checked_at else "",
         *(when and f"{when:%Y-%m-%dT%H:%M:%SZ}" for when in times),
         " | ".join(others),
@@ -133,9 +138,9 @@ def _row(watched: Watched, now: datetime) -> Sequence[object]:
 
 
 def _domains_in_form() -> Sequence[DomainName]:
-    """Return the domains that were typed, each once. Raises: InvalidDomain, NotAllowedNow."""
-    typed = filter(None, _BETWEEN.split(request.form.get("domains", "")))
-    domains = list(dict.fromkeys(map(parse_target, typed)))
+    """Return the submitted domains without duplicates. Raises: InvalidDomain, NotAllowedNow."""
+    entries = filter(None, _SEPARATOR_PATTERN.split(request.form.get("domains", "")))
+    domains = list(dict.fromkeys(map(parse_target, entries)))
     if not domains:
         raise InvalidDomain(_("Type a domain, such as example.com."))
     if len(domains) > inbox.AT_ONCE:

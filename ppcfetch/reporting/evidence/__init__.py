@@ -1,4 +1,4 @@
-"""Evidence: all that is stored of an ad or an advertiser, as one file to hand over.
+"""Export evidence: a ZIP file of everything stored about an ad or an advertiser.
 
-Start at `bundle`.
+For example, a brand's owner can hand a lawyer all ads of an impostor. Start reading at `bundle`.
 """

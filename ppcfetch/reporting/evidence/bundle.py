@@ -1,4 +1,8 @@
-"""Put the evidence together: pages, CSV files and pictures from one snapshot, in one ZIP."""
+"""Build the evidence ZIP: an advertiser's stored ads as HTML pages, CSV files and pictures.
+
+Users download this file to document misuse of a brand; `ppcfetch evidence` writes it too. It is
+streamed from a single database snapshot, so that all its parts are consistent.
+"""
 
 from collections import Counter
 from collections.abc import Generator, Iterator
@@ -32,7 +36,7 @@ from ppcfetch.reporting.evidence.zip_stream import Member, ZipStream, scratch_fi
 from ppcfetch.words import country, day, moment, number, plain, shown_day
 
 ADS_A_PAGE = 100
-_BEGIN = b"""
+_CONFIGURE_TRANSACTION = b"""
 SET LOCAL statement_timeout = '30min'; SET LOCAL plan_cache_mode = force_custom_plan;
 SET LOCAL cursor_tuple_fraction = 1
 """
@@ -47,13 +51,16 @@ def write_evidence(
     invented: bool,
     choice: Choice | None = None,
 ) -> Generator[bytes]:
-    """Yield the ZIP in parts. It holds a connection, so pass it to a slow reader `spooled`.
+    """Yield the bytes of the ZIP for an advertiser's ads, in chunks.
 
-    `archive` is the website to link to, and `invented` says that the ads are an emulator's.
-    Raises: NotFound before the first part; DatabaseUnavailable, Unavailable.
+    `creative_id` limits the export to one ad, and `choice` to the ads that use a brand. `archive`
+    is the base URL for links to Google's ad archive. `invented` labels the ads as emulator data.
+    The generator holds a database connection, so wrap it in `spooled` for a slow client.
+
+    Raises: NotFound before the first chunk; DatabaseUnavailable, Unavailable.
     """
     with snapshot(engine) as connection, driver(connection) as raw, patient(raw):
-        raw.execute(_BEGIN, prepare=False)
+        raw.execute(_CONFIGURE_TRANSACTION, prepare=False)
         subject = read_subject(connection, advertiser_id, creative_id, choice)
         try:
             with closing(ZipStream(subject.read_at)) as out:
@@ -69,16 +76,16 @@ def write_evidence(
 def _write_ads(
     out: ZipStream, connection: Connection, subject: Subject, *, archive: str, invented: bool
 ) -> Iterator[bytes]:
-    """Yield the pages and the tables. The first page comes last, since it has the totals."""
+    """Yield the HTML pages, then the CSV files. Page 1 is rendered last, as it shows totals."""
     render = partial(
-        _page().render,
+        _page_template().render,
         subject=subject,
         archive=archive,
         invented=invented,
         country_note=country_note(read_only_country(connection)),
         pages=ceil(subject.ads / ADS_A_PAGE),
     )
-    row_of = partial(
+    csv_row = partial(
         ad_row,
         name=subject.name,
         archive=archive,
@@ -86,33 +93,40 @@ def _write_ads(
         is_verified=subject.is_verified,
     )
     totals: Counter[str] = Counter()
-    first: list[Record] = []
+    first_page: list[Record] = []
     with (
-        scratch_file() as of_ads,
-        scratch_file() as of_earlier,
+        scratch_file() as ads_file,
+        scratch_file() as earlier_file,
         closing(read_records(connection, subject, ADS_A_PAGE)) as batches,
     ):
-        ads, earlier = Table(Member("ads.csv", of_ads)), Table(Member("earlier.csv", of_earlier))
+        ads, earlier = (
+            Table(Member("ads.csv", ads_file)),
+            Table(Member("earlier.csv", earlier_file)),
+        )
         for page, records in enumerate(batches, 1):
             for record in records:
-                totals.update(_counts(record))
-                ads.add(row_of(record, page=_path(page)))
+                totals.update(_categories(record))
+                ads.add(csv_row(record, page=_page_path(page)))
                 for old in record.earlier:
                     earlier.add(earlier_row(record, old))
             if page == 1:
-                first = records
+                first_page = records
             else:
-                yield from out.add_file(_path(page), render(page=page, records=records, root="../"))
-        yield from out.add_file(_path(1), render(page=1, records=first, root="", totals=totals))
+                yield from out.add_file(
+                    _page_path(page), render(page=page, records=records, root="../")
+                )
+        yield from out.add_file(
+            _page_path(1), render(page=1, records=first_page, root="", totals=totals)
+        )
         yield from out.add(ads.member)
         if earlier.member.size:
             yield from out.add(earlier.member)
 
 
-def _counts(record: Record) -> list[str]:
-    """Return the totals that an ad adds to."""
+def _categories(record: Record) -> list[str]:
+    """Return the categories under which the index page counts this ad."""
     content, is_unread = record.content, record.state is ContentState.WAITING
-    facts = {
+    conditions = {
         "exact": content.source is Source.SCRIPT,
         "transcribed": content.source is Source.PICTURE,
         "picture": content.picture,
@@ -123,15 +137,15 @@ def _counts(record: Record) -> list[str]:
         "named": record.origin is Origin.AD,
         "earlier": record.earlier,
     }
-    return [name for name, holds in facts.items() if holds]
+    return [name for name, applies in conditions.items() if applies]
 
 
-def _path(page: int) -> str:
+def _page_path(page: int) -> str:
     return "index.html" if page == 1 else f"pages/{page}.html"
 
 
 @cache
-def _page() -> jinja2.Template:
+def _page_template() -> jinja2.Template:
     environment = jinja2.Environment(
         loader=jinja2.PackageLoader("ppcfetch.reporting.evidence"),
         autoescape=True,
@@ -147,7 +161,7 @@ def _page() -> jinja2.Template:
         kinds=KINDS,
         moment=moment,
         number=number,
-        path=_path,
+        path=_page_path,
         release=version("ppcfetch"),
         shown_day=shown_day,
         visible=lambda words: plain(" ".join(words.split()), 100_000),

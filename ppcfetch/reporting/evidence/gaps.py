@@ -1,4 +1,8 @@
-"""What the evidence of an advertiser still lacks, and having that read."""
+"""Find the ads whose content or countries are missing from an advertiser's evidence export.
+
+Both are downloaded ad by ad from Google's archive, so they lag behind the listing of ads. The
+evidence page shows these gaps, and lets the user request the missing data.
+"""
 
 from collections import defaultdict
 from collections.abc import Sequence
@@ -16,9 +20,12 @@ from ppcfetch.content.request import (
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
 
-_STORED = text("SELECT max(ads) FROM domain_advertisers WHERE advertiser_id = :advertiser")
+_SELECT_MAX_AD_COUNT = text(
+    "SELECT max(ads) FROM domain_advertisers WHERE advertiser_id = :advertiser"
+)
 
-_GAPS = text(f"""
+# One row, with the fields of `Gaps` that follow `advertiser_id`, in the same order.
+_SELECT_GAPS = text(f"""
 WITH each AS MATERIALIZED (
     SELECT creative_id, min(domain) AS domain, max(last_shown) AS last_shown,
         bool_and(coalesce(is_unread, true)) AS is_unread, bool_or(asked_at IS NOT NULL) AS is_asked,
@@ -55,42 +62,50 @@ FROM each
 
 @dataclass(frozen=True, slots=True)
 class Gaps:
-    """Ads of an advertiser about which the archive may know more than we do."""
+    """Counts of an advertiser's ads with missing data, and the next batches to request."""
 
     advertiser_id: str
     unread: int
-    """Never read, or their picture was pruned."""
+    """The number of ads whose content was never downloaded, or whose picture was pruned."""
     without_countries: int
     under_way: int
+    """The number of ads whose missing data has already been requested."""
     next_unread: Sequence[tuple[str, str]]
-    """The target and the ID of those that one request covers."""
+    """The next batch of unread ads, as (domain or advertiser it is stored under, creative ID)."""
     next_countries: Sequence[str]
+    """The creative IDs of the next batch of ads without countries."""
     failed: int = 0
-    """How many were asked for their countries in vain within an hour. No request covers them."""
+    """The number of ads whose request for countries failed in the last hour. Batches skip them."""
 
 
 def count_at_least(connection: Connection, advertiser_id: str) -> int:
-    """Return a lower bound of an advertiser's ads, at a cost that does not depend on them."""
-    return connection.scalar(_STORED, {"advertiser": advertiser_id.replace("\0", "")}) or 0
+    """Return a lower bound for an advertiser's number of ads, without scanning the ads."""
+    return (
+        connection.scalar(_SELECT_MAX_AD_COUNT, {"advertiser": advertiser_id.replace("\0", "")})
+        or 0
+    )
 
 
 def read_gaps(connection: Connection, advertiser_id: str, ads: Sequence[str] | None = None) -> Gaps:
-    """Return what is missing of some ads, or of all."""
-    values = {"advertiser": advertiser_id, "chosen": None if ads is None else list(ads)}
-    return Gaps(advertiser_id, *connection.execute(_GAPS, values).one())
+    """Return the gaps in all of an advertiser's ads, or only in the creative IDs `ads`."""
+    parameters = {"advertiser": advertiser_id, "chosen": None if ads is None else list(ads)}
+    return Gaps(advertiser_id, *connection.execute(_SELECT_GAPS, parameters).one())
 
 
 def request_unread(gaps: Gaps, content: ContentRequests, person: int) -> None:
-    """Have the next unread ads read. Raises: NotAllowedNow if there is room for none."""
-    targets = defaultdict(list)
+    """Request the content of the next batch of unread ads, for the user with the ID `person`.
+
+    Raises: NotAllowedNow if the first target's ads are refused. A later refusal ends the batch.
+    """
+    ads_by_target = defaultdict(list)
     for target, creative_id in gaps.next_unread:
-        targets[target].append((gaps.advertiser_id, creative_id))
-    for requested, (target, ads) in enumerate(targets.items()):
+        ads_by_target[target].append((gaps.advertiser_id, creative_id))
+    for targets_done, (target, ads) in enumerate(ads_by_target.items()):
         try:
-            for first in range(0, len(ads), ADS_AT_ONCE):
-                content.request_ads(DomainName(target), ads[first : first + ADS_AT_ONCE], person)
+            for start in range(0, len(ads), ADS_AT_ONCE):
+                content.request_ads(DomainName(target), ads[start : start + ADS_AT_ONCE], person)
         except NotAllowedNow:
-            if requested:
+            if targets_done:
                 return
             raise
 
@@ -98,7 +113,7 @@ def request_unread(gaps: Gaps, content: ContentRequests, person: int) -> None:
 def request_countries(
     gaps: Gaps, content: ContentRequests, person: int, pages_per_day: int | None = None
 ) -> None:
-    """Have the countries of the next ads read. Raises: NotAllowedNow if there is room for none."""
+    """Request the next batch's countries. Raises: NotAllowedNow if no ad can be queued."""
     content.request_many_details(
         gaps.advertiser_id, gaps.next_countries, person, pages_per_day=pages_per_day
     )

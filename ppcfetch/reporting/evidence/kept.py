@@ -1,12 +1,15 @@
-"""The pictures that are never pruned: of advertisers marked "somebody else", saved ads and links.
+"""Decide which ad pictures are *kept*, that is, exempt from pruning when storage is full.
 
-A verdict keeps them for as long as it stands, also after its author's account is disabled or
-deleted. Anybody may have an account, so only an operator's verdicts keep any number.
-The mark on a look-alike domain keeps those of its advertisers, for as long as its alert exists.
-A saved ad keeps its pictures while it is in its list, within what its author's verdicts leave over.
-A secret link to a report keeps its pictures until it ends, within what is left after that.
+A user pins pictures in these ways, which use up their quota of `MAX_KEPT` in this order:
 
-These pictures come on top of the limit, or they could push out each new one before it is read.
+1. Marking an advertiser as "somebody else" (not a domain's owner or partner). This lasts as long as
+   the mark, even if the user is disabled or deleted. Marking a look-alike domain pins the pictures
+   of its advertisers for as long as the brand alert exists.
+2. Saving an ad, for as long as the ad stays in its list.
+3. Sharing a report by secret link, until the link ends.
+
+Anybody may register, so only operators' marks are unlimited. Kept pictures do not count towards the
+storage limit; otherwise they could evict every new picture before its text is read.
 """
 
 from dataclasses import dataclass
@@ -19,26 +22,28 @@ from ppcfetch.tracking.lists.people import LIST_OWNERS
 from ppcfetch.verdicts.store import MARKED_OTHER
 
 MAX_KEPT = 10_000
-"""For one account: the oldest pictures of the advertisers it marked first, then its saved ads,
-then its links."""
-_MARKED = f"{MARKED_OTHER} UNION ALL {MARKED_PAYERS}"
+"""The quota of pictures per user. Earlier marks have priority, and within a mark older pictures."""
+_MARKS_SQL = f"{MARKED_OTHER} UNION ALL {MARKED_PAYERS}"
 
-# The ads that a deleted account has saved count for the owner of their list.
+# Ads saved by a deleted user count towards the quota of the list's owner.
 _SAVED = f"""
 SELECT coalesce(saved_ads.user_id, owners.user_id) AS set_by, saved_at, domain, advertiser_id,
     creative_id
 FROM saved_ads JOIN ({LIST_OWNERS}) owners USING (list_id)
 """
 
-_LINKED = "SELECT DISTINCT user_id AS set_by, advertiser_id, picture FROM report_pictures"
+_LINKED_SQL = "SELECT DISTINCT user_id AS set_by, advertiser_id, picture FROM report_pictures"
 
 
-def _pinned(marks: str) -> str:
-    """Return a query of some people's pictures, and whether each is within the limit."""
+def _pins_sql(user_filter: str) -> str:
+    """Return a query with a row per pin of a picture; `is_kept` says whether it fits the quota.
+
+    `user_filter` is a SQL condition on `set_by`, the ID of the user who pinned the picture.
+    """
     return f"""
     WITH marks AS (
         SELECT set_by, advertiser_id, min(set_at) AS set_at, bool_or(by_operator) AS by_operator
-        FROM ({_MARKED}) marked WHERE {marks} GROUP BY set_by, advertiser_id
+        FROM ({_MARKS_SQL}) marked WHERE {user_filter} GROUP BY set_by, advertiser_id
     ), shown AS (
         SELECT advertiser_id, picture FROM domain_advertisers held
         CROSS JOIN LATERAL (
@@ -62,10 +67,10 @@ def _pinned(marks: str) -> str:
             UNION SELECT picture FROM earlier_pictures
             WHERE advertiser_id = saved.advertiser_id AND creative_id = saved.creative_id
         ) own
-        WHERE {marks}
+        WHERE {user_filter}
         UNION ALL
-        SELECT set_by, false, 'infinity', advertiser_id, '', picture FROM ({_LINKED}) linked
-        WHERE {marks}
+        SELECT set_by, false, 'infinity', advertiser_id, '', picture FROM ({_LINKED_SQL}) linked
+        WHERE {user_filter}
     )
     SELECT set_by, by_operator, advertiser_id, saved_id, picture, by_operator OR row_number() OVER (
         PARTITION BY set_by, by_operator
@@ -75,24 +80,27 @@ def _pinned(marks: str) -> str:
     """
 
 
-KEPT_PICTURES = f"SELECT DISTINCT advertiser_id, picture FROM ({_pinned('true')}) one WHERE is_kept"
-"""Under every target, including pictures that an ad has since replaced."""
+KEPT_PICTURES = (
+    f"SELECT DISTINCT advertiser_id, picture FROM ({_pins_sql('true')}) one WHERE is_kept"
+)
+"""A query of all kept pictures, under any domain, including those that an ad has replaced."""
 
-_KEEPS = text(f"""
+# Returns no row unless the user or an operator has marked the advertiser.
+_SELECT_ADVERTISER_OVER_LIMIT = text(f"""
 SELECT NOT bool_or(by_operator) AND EXISTS (
-    SELECT FROM ({_pinned("set_by = :user")}) pinned
+    SELECT FROM ({_pins_sql("set_by = :user")}) pinned
     WHERE advertiser_id = :advertiser AND saved_id IS NULL AND NOT is_kept
 ) AS is_over_limit
-FROM ({_MARKED}) marked WHERE advertiser_id = :advertiser AND (set_by = :user OR by_operator)
+FROM ({_MARKS_SQL}) marked WHERE advertiser_id = :advertiser AND (set_by = :user OR by_operator)
 HAVING count(*) > 0
 """)
 
-_IS_OVER_LIMIT = text(f"""
-SELECT bool_or(NOT is_kept) FROM ({_pinned("set_by = :user")}) pinned
+_SELECT_AD_OVER_LIMIT = text(f"""
+SELECT bool_or(NOT is_kept) FROM ({_pins_sql("set_by = :user")}) pinned
 WHERE advertiser_id = :advertiser AND saved_id = :creative
 """)
 
-_USE = text(f"""
+_SELECT_KEPT_SPACE = text(f"""
 SELECT CAST(sum(sum(bytes)) OVER () AS bigint) AS bytes, advertiser_id FROM (
     SELECT min(advertiser_id) AS advertiser_id, min(octet_length(body)) AS bytes
     FROM ({KEPT_PICTURES}) kept JOIN pictures ON hash = picture GROUP BY hash
@@ -100,13 +108,13 @@ SELECT CAST(sum(sum(bytes)) OVER () AS bigint) AS bytes, advertiser_id FROM (
 GROUP BY advertiser_id ORDER BY sum(bytes) DESC LIMIT 1
 """)
 
-_MARKED_FOR = text(f"""
-SELECT min(domain) FROM ({_MARKED}) marked WHERE advertiser_id = :advertiser
+_SELECT_MARKED_DOMAIN = text(f"""
+SELECT min(domain) FROM ({_MARKS_SQL}) marked WHERE advertiser_id = :advertiser
 """)
 
 
 class Keeping(StrEnum):
-    """What a person can rely on for the pictures of an advertiser."""
+    """Whether a user can rely on an advertiser's pictures being kept."""
 
     UNMARKED = "unmarked"
     KEPT = "kept"
@@ -115,22 +123,24 @@ class Keeping(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class KeptSpace:
-    """How much space these pictures take."""
+    """The storage used by kept pictures."""
 
     bytes: int
     largest: str
-    """The advertiser that takes the most."""
+    """The ID of the advertiser whose pictures use the most space."""
 
 
 def read_kept_space(connection: Connection) -> KeptSpace | None:
-    """Return the space of kept pictures, None without any."""
-    row = connection.execute(_USE).one_or_none()
+    """Return the storage used by kept pictures, or None if there are none."""
+    row = connection.execute(_SELECT_KEPT_SPACE).one_or_none()
     return None if row is None else KeptSpace(*row)
 
 
 def read_keeping(connection: Connection, advertiser_id: str, user_id: int) -> Keeping:
-    """Return whether a person's own verdict or an operator's keeps an advertiser's pictures."""
-    row = connection.execute(_KEEPS, {"advertiser": advertiser_id, "user": user_id}).first()
+    """Return whether the user's or an operator's mark protects an advertiser's pictures."""
+    row = connection.execute(
+        _SELECT_ADVERTISER_OVER_LIMIT, {"advertiser": advertiser_id, "user": user_id}
+    ).first()
     if row is None:
         return Keeping.UNMARKED
     return Keeping.OVER_LIMIT if row.is_over_limit else Keeping.KEPT
@@ -139,12 +149,12 @@ def read_keeping(connection: Connection, advertiser_id: str, user_id: int) -> Ke
 def is_over_limit(
     connection: Connection, advertiser_id: str, creative_id: str, user_id: int
 ) -> bool:
-    """Return whether an ad that a person has saved has a picture beyond their `MAX_KEPT`."""
-    values = {"advertiser": advertiser_id, "creative": creative_id, "user": user_id}
-    return bool(connection.scalar(_IS_OVER_LIMIT, values))
+    """Return whether a picture of the user's saved ad falls outside the user's quota."""
+    parameters = {"advertiser": advertiser_id, "creative": creative_id, "user": user_id}
+    return bool(connection.scalar(_SELECT_AD_OVER_LIMIT, parameters))
 
 
 def marked_for(connection: Connection, advertiser_id: str) -> str | None:
     """Return a domain for which an advertiser is marked "somebody else", if there is one."""
-    domain: str | None = connection.scalar(_MARKED_FOR, {"advertiser": advertiser_id})
+    domain: str | None = connection.scalar(_SELECT_MARKED_DOMAIN, {"advertiser": advertiser_id})
     return domain

@@ -1,4 +1,8 @@
-"""The record of one ad, merged from all targets under which it is stored."""
+"""Merge the database rows of one ad into a single record for the evidence export.
+
+An ad is stored once per *target* (a checked domain or advertiser) under which Google's ad archive
+listed it. `stored` reads those rows and calls `merge`.
+"""
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, fields, replace
@@ -16,32 +20,32 @@ from ppcfetch.archive.details import AdDetails, Exposure, Summary
 from ppcfetch.catalogue.views import ContentState
 from ppcfetch.domains.domain_name import DomainName
 
-_NEVER = datetime.min.replace(tzinfo=UTC)
-_WORDS = [field.name for field in fields(Words)]
+_MIN_TIME = datetime.min.replace(tzinfo=UTC)
+_TEXT_FIELDS = [field.name for field in fields(Words)]
 
 
 class Origin(StrEnum):
-    """Who says that an ad leads to a domain."""
+    """How we know which domain an ad leads to."""
 
     ARCHIVE = "archive"
     AD = "ad"
-    """Its own words or link, which the archive has not confirmed."""
+    """Only from the ad's text or link; the archive has not confirmed it."""
 
 
 @dataclass(frozen=True, slots=True)
 class Version:
-    """What an ad showed at one time."""
+    """The text and picture that an ad showed at one time."""
 
     words: Words = Words()  # noqa: RUF009 - frozen
     source: Source | None = None
     picture_text: str | None = None
     picture: bytes | None = None
-    """Its hash."""
+    """The picture's hash."""
     is_pruned: bool = False
-    """Whether it had a picture that was deleted to make room."""
+    """Whether the picture was deleted to free storage."""
     captured_at: datetime | None = None
     until: datetime | None = None
-    """When something else was found in its place."""
+    """When a newer version was found; None for the current version."""
 
     @property
     def has_words(self) -> bool:
@@ -50,13 +54,13 @@ class Version:
 
     @property
     def file(self) -> str | None:
-        """The path of its picture in the ZIP."""
+        """The picture's path in the ZIP, or None without a picture."""
         return picture_file(self.picture) if self.picture else None
 
 
 @dataclass(frozen=True, slots=True)
 class Record:
-    """All that is known of an ad; None where something is not."""
+    """Everything stored about one ad. Unknown values are None."""
 
     advertiser_id: str
     creative_id: str
@@ -69,25 +73,26 @@ class Record:
     domains: Sequence[str]
     origin: Origin | None
     state: ContentState
-    """Of the last attempt to read its preview. After a failure, `content` is what was there."""
+    """The result of the last download of the ad's content. A failure leaves `content` as it was."""
     tried_at: datetime | None
     content: Version
     earlier: Sequence[Version]
     countries: Mapping[str, Exposure]
     countries_at: datetime | None
-    """When the archive was last asked for all of them."""
+    """When the full list of the ad's countries was last requested from the archive."""
     payer: str | None
+    """The name of the ad's funder, according to the archive."""
     platforms: Sequence[str] = ()
     summary: Summary = Summary()  # noqa: RUF009 - frozen
 
     def link(self, archive: str) -> str:
-        """Return the ad's page on the archive's website."""
+        """Return the URL of the ad's page in the archive, whose base URL is `archive`."""
         advertiser, creative = quote(self.advertiser_id, safe=""), quote(self.creative_id, safe="")
         return f"{archive}/advertiser/{advertiser}/creative/{creative}?region=anywhere"
 
 
 def picture_file(digest: bytes) -> str:
-    """Return a path that no advertiser has a say in."""
+    """Return a picture's path in the ZIP. It contains no text that an advertiser controls."""
     return f"pictures/{digest.hex()}.webp"
 
 
@@ -95,48 +100,48 @@ def merge(
     rows: Sequence[Row[Any]],
     replaced: Iterable[Version],
     *,
-    is_hidden: bool = False,  # noqa: ARG001 - released; no row has a hidden name
+    is_hidden: bool = False,  # noqa: ARG001 - unused; kept for backward compatibility
 ) -> Record:
-    """Return the record of an ad from its row under each target, and its replaced pictures."""
-    first = min(rows, key=lambda row: row.first_found_at or _NEVER)
-    last = max(rows, key=lambda row: row.last_fetch_id)
-    versions = [_current(last), *_earlier(last, replaced)]
-    content, *earlier = _distinct(versions)
-    domains, origin = _domains(rows, content)
-    details = AdDetails.from_json(last.details or {})
-    searched = {code: Exposure() for code in last.countries or ()}
+    """Merge an ad's rows (one per target) and its `replaced` pictures into one record."""
+    oldest = min(rows, key=lambda row: row.first_found_at or _MIN_TIME)
+    latest = max(rows, key=lambda row: row.last_fetch_id)
+    versions = [_current_version(latest), *_earlier_versions(latest, replaced)]
+    content, *earlier = _distinct_versions(versions)
+    domains, origin = _landing_domains(rows, content)
+    details = AdDetails.from_json(latest.details or {})
+    searched_countries = {code: Exposure() for code in latest.countries or ()}
     return Record(
-        advertiser_id=last.advertiser_id,
-        creative_id=last.creative_id,
-        format=FORMATS.get(last.format, AdFormat.UNKNOWN),
+        advertiser_id=latest.advertiser_id,
+        creative_id=latest.creative_id,
+        format=FORMATS.get(latest.format, AdFormat.UNKNOWN),
         first_shown=min(filter(None, (row.first_shown for row in rows)), default=None),
         last_shown=max(filter(None, (row.last_shown for row in rows)), default=None),
-        days_shown=last.days_shown,
-        first_found_at=first.first_found_at,
-        last_found_at=last.last_found_at,
+        days_shown=latest.days_shown,
+        first_found_at=oldest.first_found_at,
+        last_found_at=latest.last_found_at,
         domains=domains,
         origin=origin,
-        state=ContentState(last.state or ContentState.WAITING),
-        tried_at=last.read_at,
+        state=ContentState(latest.state or ContentState.WAITING),
+        tried_at=latest.read_at,
         content=content,
         earlier=earlier,
-        countries=dict(sorted({**searched, **(details.countries or {})}.items())),
-        countries_at=last.details_at,
+        countries=dict(sorted({**searched_countries, **(details.countries or {})}.items())),
+        countries_at=latest.details_at,
         payer=details.payer,
         platforms=sorted({name for row in rows for name in row.platforms or ()}),
         summary=details.summary,
     )
 
 
-def _words(values: Mapping[str, Any]) -> Words:
-    known = {name: values[name] for name in _WORDS if values.get(name)}
-    known["sitelinks"] = tuple(known.get("sitelinks", ()))
-    return Words(**known)
+def _parse_words(values: Mapping[str, Any]) -> Words:
+    text_fields = {name: values[name] for name in _TEXT_FIELDS if values.get(name)}
+    text_fields["sitelinks"] = tuple(text_fields.get("sitelinks", ()))
+    return Words(**text_fields)
 
 
-def _current(row: Row[Any]) -> Version:
+def _current_version(row: Row[Any]) -> Version:
     return Version(
-        words=_words(row._asdict()),
+        words=_parse_words(row._asdict()),
         source=Source(row.source) if row.source else Source.PICTURE if row.picture_text else None,
         picture_text=row.picture_text or None,
         picture=row.picture,
@@ -145,35 +150,41 @@ def _current(row: Row[Any]) -> Version:
     )
 
 
-def _earlier(row: Row[Any], replaced: Iterable[Version]) -> list[Version]:
-    """Return earlier words, each with the picture that was replaced with them, newest first."""
-    pictures = {one.until: one for one in replaced}
-    found = []
-    for said in row.earlier or ():
-        until, captured = datetime.fromisoformat(said["until"]), said.get("captured_at")
-        found.append(
+def _earlier_versions(row: Row[Any], replaced: Iterable[Version]) -> list[Version]:
+    """Return past versions, newest first, pairing texts and pictures replaced at the same time."""
+    pictures = {version.until: version for version in replaced}
+    versions = []
+    for entry in row.earlier or ():
+        until, captured = datetime.fromisoformat(entry["until"]), entry.get("captured_at")
+        versions.append(
             replace(
                 pictures.pop(until, Version(until=until)),
-                words=_words(said),
-                source=said.get("words_from") and Source(said["words_from"]),
+                words=_parse_words(entry),
+                source=entry.get("words_from") and Source(entry["words_from"]),
                 captured_at=captured and datetime.fromisoformat(captured),
             )
         )
-    return sorted([*found, *pictures.values()], key=lambda one: one.until or _NEVER, reverse=True)
+    return sorted(
+        [*versions, *pictures.values()],
+        key=lambda version: version.until or _MIN_TIME,
+        reverse=True,
+    )
 
 
-def _distinct(versions: Sequence[Version]) -> Iterator[Version]:
-    """Yield the first version, and each later one that shows other words or another picture."""
+def _distinct_versions(versions: Sequence[Version]) -> Iterator[Version]:
+    """Yield the first version, and each further version whose text or picture is not a repeat."""
+    # A missing picture and an empty text never count as new.
     seen: set[object] = {None, (Words(), None)}
-    for place, version in enumerate(versions):
+    for index, version in enumerate(versions):
         parts = {version.picture, (version.words, version.picture_text)}
-        if place == 0 or parts - seen:
+        if index == 0 or parts - seen:
             yield version
         seen |= parts
 
 
-def _domains(rows: Sequence[Row[Any]], content: Version) -> tuple[list[str], Origin | None]:
+def _landing_domains(rows: Sequence[Row[Any]], content: Version) -> tuple[list[str], Origin | None]:
+    """Return the domains under which the archive lists the ad, or else the domain the ad names."""
     if listed := [row.domain for row in rows if not DomainName(row.domain).advertiser_id]:
         return listed, Origin.ARCHIVE
-    named = content.words.domain
-    return ([named.name], Origin.AD) if named else ([], None)
+    domain_in_ad = content.words.domain
+    return ([domain_in_ad.name], Origin.AD) if domain_in_ad else ([], None)

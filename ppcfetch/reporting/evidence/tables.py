@@ -1,4 +1,7 @@
-"""The rows of the CSV files. docs/brands.md explains their columns."""
+"""Write the CSV files of the evidence ZIP. docs/brands.md explains their columns.
+
+ads.csv has a row per ad, and earlier.csv a row per past version of an ad.
+"""
 
 import csv
 from collections.abc import Mapping
@@ -11,18 +14,18 @@ from ppcfetch.reporting.evidence.zip_stream import Member
 
 
 class Table:
-    """A CSV file in which no cell is a formula. Its first row names the columns."""
+    """A CSV file inside the ZIP. Cells are escaped so that spreadsheets run no formulas."""
 
     def __init__(self, member: Member) -> None:
         self.member = member
         self._writer = csv.writer(member)
 
     def add(self, row: Mapping[str, object]) -> None:
-        """Append a row."""
+        """Append a row. The keys of the first row become the header."""
         if not self.member.size:
             self.member.write("\N{BYTE ORDER MARK}")  # for Excel
             self._writer.writerow(row)
-        self._writer.writerow(map(_cell, row.values()))
+        self._writer.writerow(map(_format_cell, row.values()))
 
 
 def ad_row(
@@ -34,7 +37,7 @@ def ad_row(
     legal_name: str | None = None,
     is_verified: bool | None = None,
 ) -> dict[str, object]:
-    """Return a row of ads.csv."""
+    """Return a row of ads.csv. `name` is the advertiser's, `page` the ad's HTML file in the ZIP."""
     summary = record.summary
     return {
         "advertiser_id": record.advertiser_id,
@@ -49,7 +52,7 @@ def ad_row(
         "days_shown": record.days_shown,
         "countries": " ".join(record.countries),
         "countries_asked_at": record.countries_at,
-        **_content(record.content),
+        **_content_columns(record.content),
         "preview": "unread" if record.state == "waiting" else record.state,
         "preview_tried_at": record.tried_at,
         "first_found_at": record.first_found_at,
@@ -71,12 +74,12 @@ def earlier_row(record: Record, version: Version) -> dict[str, object]:
     return {
         "advertiser_id": record.advertiser_id,
         "ad_id": record.creative_id,
-        **_content(version),
+        **_content_columns(version),
         "replaced_at": version.until,
     }
 
 
-def _content(version: Version) -> dict[str, object]:
+def _content_columns(version: Version) -> dict[str, object]:
     words = version.words
     return {
         "headline": words.headline,
@@ -96,7 +99,7 @@ def _content(version: Version) -> dict[str, object]:
     }
 
 
-def _cell(value: object) -> object:
+def _format_cell(value: object) -> object:
     if isinstance(value, datetime):
         return f"{value.astimezone(UTC):%Y-%m-%dT%H:%M:%SZ}"
     return harmless(value)

@@ -1,4 +1,8 @@
-"""Stop keeping an advertiser's pictures as evidence, whichever kind of mark keeps them."""
+"""Let an operator remove the marks that protect an advertiser's pictures from pruning.
+
+Pictures are kept as evidence while a user has marked the advertiser, or a look-alike domain that it
+advertises, as "somebody else" (neither the brand's owner nor a partner). See `kept`.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -28,17 +32,18 @@ class Unmarked:
     """The marks that were removed."""
 
     verdicts: int
+    """The number of marks removed from the advertiser itself."""
     look_alikes: Sequence[str]
-    """Domains that the advertiser pays for, and that are up for review again."""
+    """The advertiser's look-alike domains that now need a review again."""
 
 
 def release_pictures(engine: Engine, advertiser_id: str, action: OperatorAction) -> Unmarked:
     """Remove "somebody else" from an advertiser and from its look-alike domains, for everybody.
 
-    Raises: NotFound.
+    Raises: NotFound if there are no such marks.
     """
     with translated(), engine.begin() as connection:
-        # Verdicts first: a look-alike domain keeps only the pictures of advertisers without one.
+        # Remove verdicts first: a domain's mark only applies to advertisers without a verdict.
         verdicts = remove_marks(connection, advertiser_id, action)
         rows = connection.execute(_UNMARK_LOOK_ALIKES, {"advertiser": advertiser_id}).all()
         for row in rows:

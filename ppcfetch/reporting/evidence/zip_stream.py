@@ -1,7 +1,7 @@
 """A ZIP file that is written in one pass, with a list of SHA-256 checksums as its last member.
 
 `zipfile` keeps an object for every member until it writes the central directory. Here the
-directory waits in a temporary file, so memory does not grow with the number of members.
+directory is buffered in a temporary file, so memory does not grow with the number of members.
 """
 
 import zlib
@@ -22,7 +22,7 @@ BLOCK_BYTES = 1 << 16
 _MAX_16, _MAX_32 = 0xFFFF, 0xFFFF_FFFF
 _VERSION, _VERSION_64 = 20, 45
 _MADE_ON_UNIX = 3 << 8 | _VERSION_64
-_MODE = (S_IFREG | 0o644) << 16
+_FILE_MODE = (S_IFREG | 0o644) << 16
 
 
 def scratch_file() -> IO[bytes]:
@@ -31,7 +31,7 @@ def scratch_file() -> IO[bytes]:
 
 
 class Member:
-    """A file of a ZIP, collected in a scratch file. Its name must be ASCII."""
+    """One file inside the ZIP, buffered in a scratch file. Its name must be ASCII."""
 
     def __init__(self, name: str, scratch: IO[bytes], *, compress: bool = True) -> None:
         self.name, self.scratch = name, scratch
@@ -51,23 +51,24 @@ class Member:
 
 
 class ZipStream:
-    """Its methods yield the next bytes of the file."""
+    """A streaming ZIP writer. Concatenate the bytes that `add`, `add_file` and `finish` yield."""
 
     def __init__(self, made_at: datetime) -> None:
-        at = made_at.astimezone(UTC)
-        self._time = at.hour << 11 | at.minute << 5 | at.second // 2
-        self._date = (at.year - 1980) << 9 | at.month << 5 | at.day
+        utc = made_at.astimezone(UTC)
+        # ZIP uses the MS-DOS time and date formats.
+        self._time = utc.hour << 11 | utc.minute << 5 | utc.second // 2
+        self._date = (utc.year - 1980) << 9 | utc.month << 5 | utc.day
         self._directory = scratch_file()
         self._checksums = Member(CHECKSUMS, scratch_file())
         self._offset = self._count = 0
 
     def add(self, member: Member) -> Iterator[bytes]:
-        """Yield a member that is complete."""
+        """Yield the bytes of a fully written member, and record its checksum."""
         self._checksums.write(f"{member.digest.hexdigest()}  {member.name}\n")
         yield from self._write(member)
 
     def add_file(self, name: str, content: str | bytes) -> Iterator[bytes]:
-        """Yield a small file. Only text is compressed."""
+        """Yield a small file as a single chunk. Only text is compressed."""
         with scratch_file() as scratch:
             member = Member(name, scratch, compress=isinstance(content, str))
             member.write(content)
@@ -77,8 +78,9 @@ class ZipStream:
         """Yield the checksums and the central directory, without which the file does not open."""
         yield from self._write(self._checksums)
         count, size, start = self._count, self._directory.tell(), self._offset
-        yield from _blocks(self._directory)
+        yield from _read_blocks(self._directory)
         if count >= _MAX_16 or start >= _MAX_32:
+            # Too large for a classic ZIP: add the ZIP64 end record and its locator.
             yield pack("<4sQ2H2L", b"PK\6\6", 44, _MADE_ON_UNIX, _VERSION_64, 0, 0)
             yield pack("<4Q", count, count, size, start)
             yield pack("<4sLQL", b"PK\6\7", 0, start + size, 1)
@@ -91,23 +93,25 @@ class ZipStream:
         self._checksums.scratch.close()
 
     def _write(self, member: Member) -> Iterator[bytes]:
+        """Yield a member's local header and data, and buffer its central directory entry."""
         if member.deflate:
             member.scratch.write(member.deflate.flush())
-        name, stored = member.name.encode("ascii"), member.scratch.tell()
+        name, stored_size = member.name.encode("ascii"), member.scratch.tell()
         zip64 = pack("<2HQ", 1, 8, self._offset) if self._offset >= _MAX_32 else b""
         method = ZIP_DEFLATED if member.deflate else ZIP_STORED
+        # These fields are the same in the local header and the directory entry.
         fields = pack("<5H", _VERSION_64 if zip64 else _VERSION, 0, method, self._time, self._date)
-        fields += pack("<3LH", member.crc, stored, member.size, len(name))
-        place = pack("<4H2L", len(zip64), 0, 0, 0, _MODE, min(self._offset, _MAX_32))
-        self._directory.write(b"PK\1\2" + pack("<H", _MADE_ON_UNIX) + fields + place + name + zip64)
+        fields += pack("<3LH", member.crc, stored_size, member.size, len(name))
+        tail = pack("<4H2L", len(zip64), 0, 0, 0, _FILE_MODE, min(self._offset, _MAX_32))
+        self._directory.write(b"PK\1\2" + pack("<H", _MADE_ON_UNIX) + fields + tail + name + zip64)
         header = b"PK\3\4" + fields + pack("<H", 0) + name
-        self._offset += len(header) + stored
+        self._offset += len(header) + stored_size
         self._count += 1
         yield header
-        yield from _blocks(member.scratch)
+        yield from _read_blocks(member.scratch)
 
 
-def _blocks(file: IO[bytes]) -> Iterator[bytes]:
+def _read_blocks(file: IO[bytes]) -> Iterator[bytes]:
     file.seek(0)
     while block := file.read(BLOCK_BYTES):
         yield block

@@ -1,8 +1,8 @@
-"""A person's inbox: what to decide, what is new and what is not working, for all they follow.
+"""Read a user's inbox: news of the followed domains, advertisers to review, and failing checks.
 
-Start at `news`.
+Start reading at `news`.
 
-Only one position is stored for each person, because stored items would have to follow every
-verdict, shared list and deleted account. So all unread events are ranked at each view, apart
-from the new ads that `news.bound_unread` leaves out.
+Only the position (serial number) of the last read event is stored per user. Stored inbox items
+would need updating whenever a verdict changes, a list is shared or a user is deleted. So every page
+view ranks all unread events, apart from the new ads that `news.bound_unread` omits.
 """

@@ -1,4 +1,4 @@
-"""Which followed domains get a row of running ads in the inbox, and when those rows change."""
+"""Select the domains for the inbox's table of running ads, which `web.inbox.rivals` caches."""
 
 from collections.abc import Sequence
 from datetime import date
@@ -13,9 +13,10 @@ from ppcfetch.verdicts.store import read_said
 def read_busiest_with_version(
     connection: Connection, domains: Sequence[str], viewer: int | None, today: date, *, most: int
 ) -> tuple[Sequence[str], object]:
-    """Return the domains with the most running ads, and a value that changes with their rows."""
-    busiest = [one.name for one in read_busiest(connection, domains, today, most)]
+    """Return up to `most` domains with the most running ads, and a cache version for their rows."""
+    busiest = [domain.name for domain in read_busiest(connection, domains, today, most)]
     if not busiest:
         return (), None
-    verdicts = hash(frozenset(read_said(connection, busiest, viewer).items()))  # may be thousands
+    # Hashed, because there may be thousands of verdicts.
+    verdicts = hash(frozenset(read_said(connection, busiest, viewer).items()))
     return busiest, (today, read_revisions(connection, busiest), verdicts)

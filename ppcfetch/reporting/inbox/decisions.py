@@ -1,4 +1,9 @@
-"""The row for deciding: one company, with all that a person needs to say whose account it is."""
+"""Build the rows in which a user classifies companies, for the inbox and the review pages.
+
+A company needs a review if it advertises one of the user's domains, or if a brand alert found it
+using the user's brand (a *suspect*; its entry in the alert is a *finding*). A row, `Decision`, has
+one question per domain: is this company the owner, a partner, somebody else, or unrelated?
+"""
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
@@ -16,19 +21,20 @@ from ppcfetch.tracking.brands.findings import Finding, Review, read_chosen
 from ppcfetch.verdicts.rule import Verdict, suggest
 
 PAGE = 25
-"""Rows on a page."""
+"""The number of rows on a page."""
 MAX_QUESTIONS = 30
-"""Domains of one row. The others follow once these are decided."""
+"""The maximum number of domains in a row. Further domains appear once these are decided."""
 LOOKED_AT = 20
-"""Ads among which the one to show is chosen."""
+"""The number of candidates from which a row's example ad is chosen."""
 
-_ELSEWHERE = planned_once(f"""
+_SELECT_ADVERTISED_DOMAINS = planned_once(f"""
 SELECT advertiser_id, {other_domains_sql("asked")} AS domains
 FROM (SELECT unnest(CAST(:ids AS text[])) AS advertiser_id, '' AS domain) asked
 """)
 
-# The ad that is asked for, or else one of the advertiser's ads to the domain that can be seen.
-_ADS = planned_once(f"""
+# One ad per (domain, advertiser, creative ID); `place` is the input's index, from 1. Prefers the
+# given creative, then the advertiser's ads for the domain: with text, with a picture, or any.
+_SELECT_EXAMPLE_ADS = planned_once(f"""
 SELECT asked.place, {AD}, advertisers.name, {CONTENT}
 FROM unnest(CAST(:domains AS text[]), CAST(:ids AS text[]), CAST(:creatives AS text[]))
     WITH ORDINALITY AS asked (domain, id, creative, place)
@@ -62,17 +68,19 @@ LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
 
 @dataclass(frozen=True, slots=True)
 class Question:
-    """What a company is to one domain: it pays for ads to it, uses its brand, or both."""
+    """A company to classify for one domain, whose site it advertises or whose brand it uses."""
 
     domain: DomainName
     payer: Payer | None = None
+    """The company's advertiser account, if it is under review for advertising the domain."""
     findings: Sequence[Finding] = ()
-    """The advertiser before its look-alike domains."""
+    """The finding about the advertiser first, then those about its look-alike domains."""
     is_namesake: bool = False
+    """Whether it has the brand word in its name and has long advertised, but never this domain."""
 
     @property
     def suggested(self) -> Review | None:
-        """The likeliest answer, if there is anything to go by."""
+        """The most likely answer, or None if there is no basis for a suggestion."""
         if self.payer:
             return Review(self.payer.suggested) if self.payer.suggested else None
         first = self.findings[0]
@@ -82,25 +90,29 @@ class Question:
             return Review(first.account.verdict or suggest(first.account.record, 0))
         if self.is_namesake:
             return Review.UNRELATED
-        return Review.OTHER if any(one.ads or one.stored_ads for one in self.findings) else None
+        return (
+            Review.OTHER
+            if any(finding.ads or finding.stored_ads for finding in self.findings)
+            else None
+        )
 
 
 @dataclass(frozen=True, slots=True)
 class Decision:
-    """A company and the questions about it."""
+    """A review row: a company and the questions about it."""
 
     company: DomainName
-    """An advertiser, or a look-alike domain."""
+    """An advertiser's ID, or a look-alike domain."""
     questions: Sequence[Question]
     more: int = 0
-    """Further domains that it pays for and is not reviewed for."""
+    """The number of further unreviewed domains, beyond `MAX_QUESTIONS`."""
     elsewhere: Sequence[DomainName] = ()
-    """What else it pays for, as far as is known here."""
+    """Other domains that the company is known to advertise."""
     ad: StoredAd | None = None
 
     @property
     def name(self) -> str:
-        """What people call the company."""
+        """The company's display name."""
         first = self.questions[0]
         if first.payer:
             return first.payer.label
@@ -108,94 +120,104 @@ class Decision:
 
     @property
     def findings(self) -> Sequence[Finding]:
-        """Of all its questions."""
-        return [one for question in self.questions for one in question.findings]
+        """The findings of all questions."""
+        return [finding for question in self.questions for finding in question.findings]
 
     @property
     def suggested(self) -> Review | None:
-        """The likeliest answer, if it is the same for all its questions."""
+        """The suggested answer if all questions agree on it, otherwise None."""
         first, *others = {question.suggested for question in self.questions}
         return None if others else first
 
 
 def group_payers(payers: Iterable[tuple[DomainName, Payer]]) -> Sequence[Decision]:
-    """Return a row for each advertiser: doubted own accounts first, then likely strangers."""
-    questions = defaultdict(list)
-    for domain, payer in payers:
-        questions[payer.advertiser_id].append(Question(domain, payer))
+    """Group (domain, advertiser) pairs into one row per advertiser, the most urgent first."""
+    by_advertiser = defaultdict(list)
+    for domain, advertiser in payers:
+        by_advertiser[advertiser.advertiser_id].append(Question(domain, advertiser))
     rows = (
-        Decision(DomainName(key), own[:MAX_QUESTIONS], more=len(own[MAX_QUESTIONS:]))
-        for key, own in questions.items()
+        Decision(DomainName(key), questions[:MAX_QUESTIONS], more=len(questions[MAX_QUESTIONS:]))
+        for key, questions in by_advertiser.items()
     )
-    return sorted(rows, key=lambda row: min(map(_harmlessness, row.questions)))
+    return sorted(rows, key=lambda row: min(map(_urgency_rank, row.questions)))
 
 
 def read_suspects(
     connection: Connection, companies: Sequence[Sequence[Suspect]]
 ) -> Sequence[Decision]:
-    """Return a row for each company that `read_companies` has found."""
-    targets = defaultdict(list)
+    """Load the findings of the companies from `read_companies`, and return a row per company."""
+    targets_by_alert = defaultdict(list)
     for company in companies:
-        for one in company[:MAX_QUESTIONS]:
-            targets[one.alert_id].append(one.target)
+        for suspect in company[:MAX_QUESTIONS]:
+            targets_by_alert[suspect.alert_id].append(suspect.target)
     findings = {
-        (alert, one.target.name): one
-        for alert, chosen in targets.items()
-        for one in read_chosen(connection, alert, chosen)
+        (alert_id, finding.target.name): finding
+        for alert_id, targets in targets_by_alert.items()
+        for finding in read_chosen(connection, alert_id, targets)
     }
-    return [_suspect(company[:MAX_QUESTIONS], findings) for company in companies]
+    return [_suspect_row(company[:MAX_QUESTIONS], findings) for company in companies]
 
 
 def merge(suspects: Sequence[Decision], payers: Sequence[Decision]) -> Sequence[Decision]:
-    """Return the suspects, then the payers. A company that is both has one row."""
+    """Return the suspects' rows, then the advertisers'. A company in both gets one combined row."""
     rows = {row.company: row for row in suspects}
     for row in payers:
-        questions = {one.domain: one for one in rows.get(row.company, row).questions}
-        for one in row.questions:
-            questions[one.domain] = replace(questions.get(one.domain, one), payer=one.payer)
+        questions = {question.domain: question for question in rows.get(row.company, row).questions}
+        for question in row.questions:
+            questions[question.domain] = replace(
+                questions.get(question.domain, question), payer=question.payer
+            )
         rows[row.company] = replace(row, questions=list(questions.values()))
     return list(rows.values())
 
 
 def illustrate(connection: Connection, rows: Sequence[Decision]) -> Sequence[Decision]:
-    """Return the rows, each with an ad and with the company's other domains."""
+    """Return the rows with an example ad and the company's other domains filled in."""
     if not rows:
         return rows
-    domains, ids, creatives = map(list, zip(*map(_ad_to_show, rows), strict=True))
-    found = connection.execute(_ADS, {"domains": domains, "ids": ids, "creatives": creatives})
-    ads = {row.place: stored_ad(row) for row in found}
-    paid = {row.advertiser_id: row.domains for row in connection.execute(_ELSEWHERE, {"ids": ids})}
+    domains, ids, creatives = map(list, zip(*map(_example_ad_key, rows), strict=True))
+    ad_rows = connection.execute(
+        _SELECT_EXAMPLE_ADS, {"domains": domains, "ids": ids, "creatives": creatives}
+    )
+    ads = {row.place: stored_ad(row) for row in ad_rows}
+    advertised = {
+        row.advertiser_id: row.domains
+        for row in connection.execute(_SELECT_ADVERTISED_DOMAINS, {"ids": ids})
+    }
     return [
-        replace(row, ad=ads.get(place), elsewhere=_unmentioned(row, paid[advertiser]))
-        for place, (row, advertiser) in enumerate(zip(rows, ids, strict=True), 1)
+        replace(row, ad=ads.get(index), elsewhere=_other_domains(row, advertised[advertiser]))
+        for index, (row, advertiser) in enumerate(zip(rows, ids, strict=True), 1)
     ]
 
 
-def _harmlessness(question: Question) -> int:
+def _urgency_rank(question: Question) -> int:
+    """Rank disputed verdicts first, then advertisers that are probably somebody else."""
     if question.payer and question.payer.verdict:
         return 0
     return 1 if question.suggested == Verdict.OTHER.value else 2
 
 
-def _suspect(company: Sequence[Suspect], findings: Mapping[tuple[int, str], Finding]) -> Decision:
+def _suspect_row(
+    company: Sequence[Suspect], findings: Mapping[tuple[int, str], Finding]
+) -> Decision:
     by_brand = defaultdict(list)
-    for one in sorted(company, key=lambda one: one.target != one.company):
-        by_brand[one.brand].append(one)
+    for suspect in sorted(company, key=lambda suspect: suspect.target != suspect.company):
+        by_brand[suspect.brand].append(suspect)
     questions = [
         Question(
             DomainName(brand),
-            findings=[findings[one.alert_id, one.target] for one in own],
-            is_namesake=own[0].is_namesake,
+            findings=[findings[suspect.alert_id, suspect.target] for suspect in suspects],
+            is_namesake=suspects[0].is_namesake,
         )
-        for brand, own in by_brand.items()
+        for brand, suspects in by_brand.items()
     ]
     return Decision(DomainName(company[0].company), questions)
 
 
-def _ad_to_show(row: Decision) -> tuple[str, str, str | None]:
-    """Return a domain, an advertiser and perhaps one of its ads: best one that uses the brand."""
+def _example_ad_key(row: Decision) -> tuple[str, str, str | None]:
+    """Return (domain, advertiser ID, creative ID or None), preferring an ad that uses the brand."""
     first, company = row.questions[0], row.company
-    quoted = next((quote.creative_id for one in row.findings for quote in one.quotes), None)
+    quoted = next((quote.creative_id for finding in row.findings for quote in finding.quotes), None)
     if not company.advertiser_id:
         return company.name, next(iter(first.findings[0].payers), ""), None
     if first.payer:
@@ -203,8 +225,8 @@ def _ad_to_show(row: Decision) -> tuple[str, str, str | None]:
     return first.findings[-1].target.name, company.name, quoted
 
 
-def _unmentioned(row: Decision, domains: Iterable[str]) -> Sequence[DomainName]:
-    named = {one.domain for one in row.questions if one.payer} | {
-        one.target for one in row.findings
+def _other_domains(row: Decision, domains: Iterable[str]) -> Sequence[DomainName]:
+    in_row = {question.domain for question in row.questions if question.payer} | {
+        finding.target for finding in row.findings
     }
-    return [domain for domain in map(DomainName, domains) if domain not in named]
+    return [domain for domain in map(DomainName, domains) if domain not in in_row]

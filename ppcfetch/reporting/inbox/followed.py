@@ -1,4 +1,8 @@
-"""Which domains a person follows, in which lists, and which of them could not be checked."""
+"""Read which domains a user follows and how up to date they are, for the inbox.
+
+Users follow domains through watches, lists and brand alerts. A *check* (a "fetch" in the database)
+is one update of a domain's ads from Google's ad archive.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -12,12 +16,14 @@ from ppcfetch.tracking.scope import followed_by
 from ppcfetch.tracking.watches.news import MAY_BE_FAILING
 
 FAILURES = 10
-"""Domains that are named as not working."""
+"""The maximum number of failing domains that the inbox lists by name."""
 UNCHECKED = 20
-"""Domains that are named as not checked."""
-_OLDEST = 100
+"""The maximum number of outdated domains that the inbox lists by name."""
+_MAX_STALEST = 100
 
-_SCOPE = planned_once(f"""
+# One row with the fields of `Scope`. A domain counts as failed if it has an incomplete check that
+# is newer than its last complete check.
+_SELECT_CHECK_STATUS = planned_once(f"""
 WITH followed AS MATERIALIZED (
     SELECT domain, coalesce(checked_at, partly_read_at) AS checked_at, partly_read_at, early_count,
         {MAY_BE_FAILING} AS may_be_failing
@@ -43,7 +49,7 @@ WITH followed AS MATERIALIZED (
 )
 SELECT domains, checked, partly_read, now() - oldest AS longest_unchecked,
     ARRAY(
-        (SELECT domain FROM followed ORDER BY checked_at NULLS FIRST LIMIT {_OLDEST})
+        (SELECT domain FROM followed ORDER BY checked_at NULLS FIRST LIMIT {_MAX_STALEST})
         UNION SELECT domain FROM followed JOIN fetches USING (domain) WHERE state = 'active'
     ) AS soonest,
     coalesce(cardinality(unchecked), 0) AS unchecked,
@@ -56,7 +62,7 @@ SELECT domains, checked, partly_read, now() - oldest AS longest_unchecked,
 FROM whole
 """)
 
-_DOMAINS = planned_once(f"""
+_SELECT_DOMAINS = planned_once(f"""
 SELECT coalesce(string_agg(domain, ' '), '')
 FROM ({followed_by(":viewer", "CAST(:list AS bigint)")}) followed
 """)
@@ -64,7 +70,7 @@ FROM ({followed_by(":viewer", "CAST(:list AS bigint)")}) followed
 
 @dataclass(frozen=True, slots=True)
 class Failure:
-    """The latest check of a domain, which did not reach the end."""
+    """A domain's latest check, which ended before all ads were fetched."""
 
     domain: DomainName
     fetch_id: int
@@ -74,52 +80,58 @@ class Failure:
 
 @dataclass(frozen=True, slots=True)
 class Scope:
-    """The domains whose news is in a person's inbox."""
+    """The domains that a user follows, with a summary of their checks."""
 
     domains: Sequence[str]
     checked: int
-    """How many were checked since the moment."""
+    """The number of domains checked after the `since` passed to `read_scope`."""
     unchecked: int
-    """How many were not, and are outdated."""
+    """The number of other domains that are outdated or were never checked."""
     unchecked_names: Sequence[DomainName]
     soonest: Sequence[str]
-    """Those that are being checked or were checked longest ago, which tell when the next one is."""
+    """The domains being checked or checked longest ago. They determine when the next check is."""
     failed: int
     failures: Sequence[Failure]
     longest_unchecked: timedelta = timedelta(0)
-    """Since the oldest of their last checks; decades if one was never checked."""
+    """The age of the stalest domain's last check; decades if a domain was never checked."""
     partly_read: Sequence[str] = ()
-    """The domains whose first check has stopped at its ceiling, the most running ads first."""
+    """The domains whose first check stopped at its cost limit, those with most running ads
+    first."""
 
     @property
     def count(self) -> int:
-        """How many domains the person follows."""
+        """The number of followed domains."""
         return len(self.domains)
 
 
 def read_scope(
     connection: Connection, user_id: int, since: datetime, outdated: datetime | None = None
 ) -> Scope:
-    """Return what a person follows. Checks until `outdated` may be repeated."""
-    values = {"viewer": user_id, "since": since, "outdated": min(since, outdated or since)}
-    found = connection.execute(_SCOPE, values).one()
+    """Return the user's followed domains, and count how many were checked after `since`.
+
+    A domain checked after `outdated` is too fresh to check again, so it never counts as unchecked.
+    """
+    parameters = {"viewer": user_id, "since": since, "outdated": min(since, outdated or since)}
+    row = connection.execute(_SELECT_CHECK_STATUS, parameters).one()
     return Scope(
-        domains=found.domains.split(),
-        checked=found.checked,
-        unchecked=found.unchecked,
-        unchecked_names=list(map(DomainName, found.unchecked_names)),
-        soonest=found.soonest,
-        failed=found.failed,
-        longest_unchecked=found.longest_unchecked or timedelta(0),
-        partly_read=found.partly_read or (),
+        domains=row.domains.split(),
+        checked=row.checked,
+        unchecked=row.unchecked,
+        unchecked_names=list(map(DomainName, row.unchecked_names)),
+        soonest=row.soonest,
+        failed=row.failed,
+        longest_unchecked=row.longest_unchecked or timedelta(0),
+        partly_read=row.partly_read or (),
         failures=[
             Failure(DomainName(domain), fetch_id, datetime.fromisoformat(at), error)
-            for domain, fetch_id, at, error in found.failures
+            for domain, fetch_id, at, error in row.failures
         ],
     )
 
 
 def read_domains(connection: Connection, user_id: int, list_id: int | None = None) -> Sequence[str]:
-    """Return the domains of a list that a person sees, or without one all that they follow."""
-    names: str = connection.execute(_DOMAINS, {"viewer": user_id, "list": list_id}).scalar_one()
+    """Return the domains of a list that the user may see, or by default all followed domains."""
+    names: str = connection.execute(
+        _SELECT_DOMAINS, {"viewer": user_id, "list": list_id}
+    ).scalar_one()
     return names.split()

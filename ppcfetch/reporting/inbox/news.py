@@ -1,4 +1,9 @@
-"""The news in a person's inbox, by list. All of it is ranked before a page is cut."""
+"""Read one page of the news in a user's inbox, grouped by the user's domain lists.
+
+An *event* is one change in a domain's ads, and its *position* is its serial number. Events are
+*updates* (such as a price cut or a warning), *routine* (merely new ads) or *minor*. All selected
+events are ranked before pagination, so the most important appear on the first page.
+"""
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
@@ -28,31 +33,29 @@ from ppcfetch.tracking.news.rows.ranking import (
 )
 
 _UNLISTED = 0
-"""Stands in place of a list's ID for the domains and brands that are in no list."""
-_PAGE = 50
-"""Events on a page about one list."""
-_LISTS = 10
-"""Lists on a page about several."""
-_ROWS, _WARNINGS, _ROUTINE = 6, 20, 8
-"""What each of those shows: rows, or more up to the last warning, and domains with new ads."""
-_LONG_AWAY, _MOST_OLDER = timedelta(days=30), 5_000
-"""After so long, unread new ads of earlier weeks are left out if they are more events than this."""
+"""The placeholder list ID for domains and brands that are in no list."""
+_EVENTS_PER_PAGE = 50
+"""The page size if all news belongs to a single list."""
+_LISTS_PER_PAGE = 10
+_ROWS_PER_LIST, _MAX_WARNINGS, _MAX_ROUTINE = 6, 20, 8
+"""Limits per list on a page with several lists; see `_truncate`."""
+_LONG_ABSENCE, _MAX_OLD_EVENTS = timedelta(days=30), 5_000
 
 
 @dataclass(frozen=True, slots=True)
 class ListNews:
-    """The news of one list, merged and ranked."""
+    """The ranked news of one domain list, with related events merged into one row."""
 
     list_id: int
     name: str
     events: Sequence[Event]
-    """Those that are shown, with their details."""
+    """The events shown on this page, with their details loaded."""
     more: Sequence[Event] = ()
-    """Those that only the list's own page of news shows."""
+    """The events that did not fit, and appear only on the list's own news page."""
     biggest: int = 0
-    """How many of the first `events` are among their domain's biggest. The others are folded."""
+    """How many leading `events` are among their domain's biggest. The page collapses the others."""
     minor: int = 0
-    """The list's minor changes on all pages."""
+    """The number of the list's minor changes, across all pages."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,23 +63,23 @@ class InboxNews:
     """A page of news."""
 
     position: int
-    """What to mark as read: no news up to here was left out."""
+    """The position that "Mark as read" stores. No news up to this position was missed."""
     events: Sequence[Event]
-    """Of all pages, merged and ranked."""
+    """The merged and ranked events of all pages."""
     lists: Sequence[ListNews]
-    """The list with the worst event first."""
+    """The lists on this page, ordered by their most important event."""
     pages: int
     later: Sequence[Event]
-    """Those on later pages."""
+    """The events on later pages."""
     began: Sequence[Event]
-    """The first checks within the span, before which less is known."""
+    """The selected "tracking began" events. Less is known about a domain before that day."""
     opening: Event | None = None
-    """The biggest move, with its details."""
+    """The biggest change, with its details, for the page's opening sentence."""
 
 
 @dataclass(frozen=True, slots=True)
 class Selection:
-    """Which news a person asks for."""
+    """The news that a user requests: a range of events, optionally one list, and a page number."""
 
     span: Span
     list_id: int | None = None
@@ -91,80 +94,103 @@ def bound_unread(
     *,
     since: datetime,
 ) -> Selection:
-    """Return a selection of unread news, with `counted_from` if counting all would be slow."""
+    """Narrow a selection of unread news if it would be slow to load after a long absence.
+
+    `since` is when the user last read the news. If that is over `_LONG_ABSENCE` ago, the new ads of
+    earlier weeks are omitted, provided that this saves more than `_MAX_OLD_EVENTS` events.
+    """
     now = datetime.now(UTC)
-    if now - since <= _LONG_AWAY:
+    if now - since <= _LONG_ABSENCE:
         return selection
     list_id = selection.list_id
     domains = read_domains(connection, user_id, list_id) if list_id else followed
     span = replace(selection.span, counted_from=archive_day(now) - RECENT)
-    is_slow = leaves_out_more(connection, domains, span, user_id, most=_MOST_OLDER)
+    is_slow = leaves_out_more(connection, domains, span, user_id, most=_MAX_OLD_EVENTS)
     return replace(selection, span=span) if is_slow else selection
 
 
 def read_inbox_news(
     connection: Connection, user_id: int, followed: Sequence[str], selection: Selection
 ) -> InboxNews:
-    """Return a page of the news of some followed domains and of the person's brand alerts."""
+    """Return a page of news about the `followed` domains and the user's brand alerts."""
     span, list_id = selection.span, selection.list_id
     domains = read_domains(connection, user_id, list_id) if list_id else followed
 
-    def read_places(events: Sequence[Event]) -> Callable[[Event], tuple[int, str]]:
+    def read_list_lookup(events: Sequence[Event]) -> Callable[[Event], tuple[int, str]]:
+        """Return a function that maps an event to the (ID, name) of its domain's list."""
         if list_id:
-            places = dict.fromkeys(domains, (list_id, ""))
+            by_domain = dict.fromkeys(domains, (list_id, ""))
         else:
-            places = dict(read_lists_of(connection, user_id, {one.domain.name for one in events}))
-        return lambda event: places.get(event.domain.name, (_UNLISTED, ""))
+            by_domain = dict(
+                read_lists_of(connection, user_id, {event.domain.name for event in events})
+            )
+        return lambda event: by_domain.get(event.domain.name, (_UNLISTED, ""))
 
-    def adapt(events: Sequence[Event]) -> Sequence[Event]:
+    def filter_and_add_roles(events: Sequence[Event]) -> Sequence[Event]:
         if list_id is not None:
-            place_of = read_places(events)
-            events = [one for one in events if place_of(one)[0] == list_id]
+            list_of = read_list_lookup(events)
+            events = [event for event in events if list_of(event)[0] == list_id]
         return with_roles(connection, user_id, events)
 
-    wanted = AllEvents(domains, span, summed=True)
+    query = AllEvents(domains, span, summed=True)
     findings = read_brand_events(connection, user_id, span)
-    news = read_ranked_news(connection, wanted, user_id, beside=findings, adapt=adapt)
-    lists = [_of_list(*one) for one in group(news.rows, read_places(news.rows)).items()]
-    shown, later, pages = _page(lists, selection.page)
-    sections = news.detailed(*(one.events for one in shown))
-    last = read_last_position(connection)
+    news = read_ranked_news(connection, query, user_id, beside=findings, adapt=filter_and_add_roles)
+    lists = [
+        _build_list_news(*entry) for entry in group(news.rows, read_list_lookup(news.rows)).items()
+    ]
+    shown, later, pages = _paginate(lists, selection.page)
+    detailed = news.detailed(*(section.events for section in shown))
+    last_position = read_last_position(connection)
     return InboxNews(
-        position=last if span.until is None else min(last, span.until),
+        position=last_position if span.until is None else min(last_position, span.until),
         events=news.rows,
-        lists=[replace(one, events=own) for one, own in zip(shown, sections, strict=True)],
+        lists=[
+            replace(section, events=events) for section, events in zip(shown, detailed, strict=True)
+        ],
         pages=pages,
         later=later,
         opening=news.opening(news.rows),
-        began=sorted(news.began, key=lambda one: (-one.day.toordinal(), one.domain.name)),
+        began=sorted(news.began, key=lambda event: (-event.day.toordinal(), event.domain.name)),
     )
 
 
-def _of_list(place: tuple[int, str], ranked: Sequence[Event]) -> ListNews:
-    first, further = split_biggest(ranked)
-    lesser = [one for one in ranked if not is_update(one)]
-    minor = sum(map(is_minor, lesser))
-    return ListNews(*place, [*first, *further, *lesser], biggest=len(first), minor=minor)
+def _build_list_news(id_and_name: tuple[int, str], ranked: Sequence[Event]) -> ListNews:
+    """Order a list's events: each domain's biggest updates, other updates, then the remainder."""
+    biggest, smaller = split_biggest(ranked)
+    non_updates = [event for event in ranked if not is_update(event)]
+    minor = sum(map(is_minor, non_updates))
+    return ListNews(
+        *id_and_name, [*biggest, *smaller, *non_updates], biggest=len(biggest), minor=minor
+    )
 
 
-def _page(lists: Sequence[ListNews], page: int) -> tuple[list[ListNews], Sequence[Event], int]:
-    """Return what a page shows, what later ones do, and how many there are."""
+def _paginate(lists: Sequence[ListNews], page: int) -> tuple[list[ListNews], Sequence[Event], int]:
+    """Return (the lists on this page, the events on later pages, the number of pages)."""
     if len(lists) == 1:
-        events, end = lists[0].events, page * _PAGE
-        biggest = max(0, lists[0].biggest - end + _PAGE)
-        shown = [replace(lists[0], events=events[end - _PAGE : end], biggest=biggest)]
-        return shown, events[end:], -(-len(events) // _PAGE)
-    end = page * _LISTS
-    later = [event for one in lists[end:] for event in one.events]
-    return list(map(_shortened, lists[end - _LISTS : end])), later, -(-len(lists) // _LISTS)
+        events, end = lists[0].events, page * _EVENTS_PER_PAGE
+        biggest = max(0, lists[0].biggest - end + _EVENTS_PER_PAGE)
+        shown = [replace(lists[0], events=events[end - _EVENTS_PER_PAGE : end], biggest=biggest)]
+        return shown, events[end:], -(-len(events) // _EVENTS_PER_PAGE)
+    end = page * _LISTS_PER_PAGE
+    later = [event for news in lists[end:] for event in news.events]
+    return (
+        list(map(_truncate, lists[end - _LISTS_PER_PAGE : end])),
+        later,
+        -(-len(lists) // _LISTS_PER_PAGE),
+    )
 
 
-def _shortened(news: ListNews) -> ListNews:
-    routine = [one for one in news.events if is_routine(one)]
-    rows = [one for one in news.events if not is_routine(one)]
-    last_warning = max((at for at, one in enumerate(rows, 1) if is_warning(one)), default=0)
-    most = max(_ROWS, min(_WARNINGS, last_warning))
-    news = replace(news, biggest=min(most, news.biggest))
+def _truncate(news: ListNews) -> ListNews:
+    """Move a list's excess events to `more`. The row limit is raised to fit warnings."""
+    routine = [event for event in news.events if is_routine(event)]
+    rows = [event for event in news.events if not is_routine(event)]
+    last_warning = max(
+        (index for index, event in enumerate(rows, 1) if is_warning(event)), default=0
+    )
+    limit = max(_ROWS_PER_LIST, min(_MAX_WARNINGS, last_warning))
+    news = replace(news, biggest=min(limit, news.biggest))
     return replace(
-        news, events=[*rows[:most], *routine[:_ROUTINE]], more=[*rows[most:], *routine[_ROUTINE:]]
+        news,
+        events=[*rows[:limit], *routine[:_MAX_ROUTINE]],
+        more=[*rows[limit:], *routine[_MAX_ROUTINE:]],
     )

@@ -1,4 +1,7 @@
-"""Pages of rows for deciding: the findings of one alert, and the advertisers of one list."""
+"""Paginate the review pages of a brand alert and of a domain list.
+
+On these pages a user classifies companies, for example as a partner; `decisions` builds the rows.
+"""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -19,58 +22,65 @@ from ppcfetch.tracking.lists.strangers import read_chosen_payers, read_unreviewe
 
 @dataclass(frozen=True, slots=True)
 class Page:
-    """Some of the rows, the worst first."""
+    """One page of review rows, the most urgent first."""
 
     rows: Sequence[Decision]
     number: int
     pages: int
     counts: Mapping[Review, int]
-    """Companies on all pages. In a list, own accounts are those that another user doubts."""
+    """Companies per status, on all pages. For a list, `OWN` counts those another user disputes."""
 
 
 def read_review(
     connection: Connection, user_id: int, alert_id: int, review: Review, *, page: int
 ) -> Page:
-    """Return a page of the companies that an alert has found and that have one review."""
-    every = {one: read_companies(connection, user_id, one, alert_id) for one in Review}
-    chosen, page, pages = _paging(len(every[review]), page)
-    rows = illustrate(connection, read_suspects(connection, every[review][chosen]))
-    return Page(rows, page, pages, {one: len(found) for one, found in every.items()})
+    """Return a page of the companies found by a brand alert whose status is `review`."""
+    by_review = {status: read_companies(connection, user_id, status, alert_id) for status in Review}
+    page_slice, page, pages = _paginate(len(by_review[review]), page)
+    rows = illustrate(connection, read_suspects(connection, by_review[review][page_slice]))
+    return Page(
+        rows, page, pages, {status: len(companies) for status, companies in by_review.items()}
+    )
 
 
 def read_list_review(
     connection: Connection, user_id: int, list_id: int, part: str, *, page: int
 ) -> Page:
-    """Return a page of a list's advertisers for review; `part` is as for `read_unreviewed`."""
+    """Return a page of a list's advertisers to review. `part` filters by domain or name."""
     rows = group_payers(read_unreviewed(connection, list_id, user_id, part, count_ads=False))
-    chosen, page, pages = _paging(len(rows), page)
-    unknown = sum(any(one.suggested for one in row.questions) for row in rows)
+    page_slice, page, pages = _paginate(len(rows), page)
+    unknown = sum(any(question.suggested for question in row.questions) for row in rows)
     counts = {Review.UNKNOWN: unknown, Review.OWN: len(rows) - unknown}
-    shown = _with_active_ads(connection, rows[chosen], user_id)
+    shown = _with_active_ads(connection, rows[page_slice], user_id)
     return Page(illustrate(connection, shown), page, pages, counts)
 
 
 def _with_active_ads(
     connection: Connection, rows: Sequence[Decision], viewer: int
 ) -> Sequence[Decision]:
-    keys = [(one.domain.name, row.company.name) for row in rows for one in row.questions]
-    payers = {
-        (domain, payer.advertiser_id): payer
-        for domain, payer in read_chosen_payers(connection, keys, viewer)
+    """Reload the rows' advertisers, this time counting their active ads."""
+    keys = [(question.domain.name, row.company.name) for row in rows for question in row.questions]
+    advertisers = {
+        (domain, advertiser.advertiser_id): advertiser
+        for domain, advertiser in read_chosen_payers(connection, keys, viewer)
     }
     return [
         replace(
             row,
             questions=[
-                replace(one, payer=payers.get((one.domain, row.company.name), one.payer))
-                for one in row.questions
+                replace(
+                    question,
+                    payer=advertisers.get((question.domain, row.company.name), question.payer),
+                )
+                for question in row.questions
             ],
         )
         for row in rows
     ]
 
 
-def _paging(count: int, asked: int) -> tuple[slice, int, int]:
+def _paginate(count: int, requested_page: int) -> tuple[slice, int, int]:
+    """Return (the slice of rows, the page number clamped to a valid page, the number of pages)."""
     pages = max(1, -(-count // PAGE))
-    page = min(max(1, asked), pages)
+    page = min(max(1, requested_page), pages)
     return slice((page - 1) * PAGE, page * PAGE), page, pages

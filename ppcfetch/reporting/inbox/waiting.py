@@ -1,4 +1,8 @@
-"""What waits for a person's decision: findings of brand alerts, then advertisers to review."""
+"""Count and list the companies that a user has yet to review, for the inbox and the site's menu.
+
+*Suspects*, which brand alerts found using the user's brand, come first. Unreviewed third-party
+advertisers of the user's client domains ("strangers" in the database) follow.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -22,10 +26,12 @@ from ppcfetch.tracking.lists.summary import IS_MISSING, PER_ROUND, WITH_SUMMARY,
 from ppcfetch.tracking.scope import clients_of
 from ppcfetch.verdicts.store import has_verdict_sql
 
-# Those who pay for a minor part of a domain's ads come first, and of them the newest.
-# Repeats are removed last: after grouping, the planner expects 200 domains however many there are.
-# A partly read domain never gets a stored summary, so none of those can wait for the next sweep.
-_STRANGERS = planned_once(f"""
+# One row: the domains whose summary is `missing`, the number of unreviewed advertisers that are not
+# suspects (`others`), and the first `companies` as (advertiser ID, domains). After suspects come
+# advertisers with at most half of a domain's ads, newest first.
+# Duplicates are removed last, because after grouping the planner always expects 200 domains.
+# Partly checked domains never get a stored summary, so the limit on `missing` exempts them.
+_SELECT_UNREVIEWED = planned_once(f"""
 WITH summed AS MATERIALIZED (
     SELECT DISTINCT domains.domain, domains.ads, strangers, partly_read_at,
         {IS_MISSING} OR partly_read_at IS NOT NULL AS is_missing
@@ -61,40 +67,53 @@ SELECT ARRAY(
 
 @dataclass(frozen=True, slots=True)
 class Waiting:
-    """The companies that a person has not decided on."""
+    """The companies that a user has not reviewed yet."""
 
     count: int
     suspects: int
-    """Those of them that brand alerts have found."""
+    """How many of the companies were found by brand alerts."""
     rows: Sequence[Decision] = ()
-    """The worst of them."""
+    """The review rows of the most urgent companies."""
 
 
 def read_waiting(connection: Connection, user_id: int, rows: int = 0) -> Waiting:
-    """Return how many companies wait for a person, and at most this many rows."""
+    """Count the companies that await the user's review, and load up to `rows` of them."""
     companies = without_listed_rivals(connection, user_id, read_companies(connection, user_id))
-    strangers = _read_strangers(connection, user_id, companies, rows)
-    domains = dict(strangers.companies)
-    keys = [(one, key) for key, own in domains.items() for one in sorted(own)[:MAX_QUESTIONS]]
-    payers = [
+    unreviewed = _read_unreviewed(connection, user_id, companies, rows)
+    domains = dict(unreviewed.companies)
+    keys = [
+        (domain, advertiser_id)
+        for advertiser_id, names in domains.items()
+        for domain in sorted(names)[:MAX_QUESTIONS]
+    ]
+    advertiser_rows = [
         replace(row, more=len(domains[row.company.name][MAX_QUESTIONS:]))
         for row in group_payers(read_chosen_payers(connection, keys, user_id))
     ]
-    shown = merge(read_suspects(connection, companies[:rows]), payers)[:rows]
-    return Waiting(len(companies) + strangers.others, len(companies), illustrate(connection, shown))
+    shown = merge(read_suspects(connection, companies[:rows]), advertiser_rows)[:rows]
+    return Waiting(
+        len(companies) + unreviewed.others, len(companies), illustrate(connection, shown)
+    )
 
 
-def _read_strangers(
-    connection: Connection, user_id: int, companies: Sequence[Sequence[Suspect]], rows: int
+def _read_unreviewed(
+    connection: Connection, user_id: int, companies: Sequence[Sequence[Suspect]], limit: int
 ) -> Row[Any]:
-    """Read them from the stored summaries, and sum up those domains that have none yet."""
+    """Read unreviewed advertisers from stored domain summaries, computing missing summaries."""
     suspects = [company[0].company for company in companies]
-    values = {"viewer": user_id, "suspects": suspects, "shown": suspects[:rows], "count": rows}
-    found = connection.execute(_STRANGERS, {**values, "domains": [], "ids": []}).one()
-    if not found.missing:
-        return found
-    fresh = [
-        (one.domain, key) for one in summarise(connection, found.missing) for key in one.strangers
+    parameters = {
+        "viewer": user_id,
+        "suspects": suspects,
+        "shown": suspects[:limit],
+        "count": limit,
+    }
+    result = connection.execute(_SELECT_UNREVIEWED, {**parameters, "domains": [], "ids": []}).one()
+    if not result.missing:
+        return result
+    pairs = [
+        (summary.domain, advertiser_id)
+        for summary in summarise(connection, result.missing)
+        for advertiser_id in summary.strangers
     ]
-    arrays = {"domains": [one[0] for one in fresh], "ids": [one[1] for one in fresh]}
-    return connection.execute(_STRANGERS, values | arrays).one()
+    arrays = {"domains": [pair[0] for pair in pairs], "ids": [pair[1] for pair in pairs]}
+    return connection.execute(_SELECT_UNREVIEWED, parameters | arrays).one()

@@ -1,4 +1,8 @@
-"""The news of all that a person follows, for files, feeds and the API."""
+"""Read the news of a user's followed domains for the CSV download, the feeds and the API.
+
+An *event* is one change in a domain's ads, such as a price cut. News events have a *position* (a
+serial number); events that were backfilled from a domain's past have none.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -24,25 +28,24 @@ from ppcfetch.tracking.news.reading.selection import (
 from ppcfetch.tracking.news.rows.ranking import group, merge, rank
 from ppcfetch.tracking.watches.news import DomainStatus, read_domain_statuses, read_now
 
-_LINES = 50
-"""Events of one domain that are put into words."""
-_PAGE = 500
-"""Events on a page."""
-_INSTANT = timedelta(microseconds=1)
+_MAX_DOMAIN_EVENTS = 50
+"""The maximum number of events described per domain. Further events are only counted."""
+_PAGE_SIZE = 500
+_MICROSECOND = timedelta(microseconds=1)
 
 
 @dataclass(frozen=True, slots=True)
 class Watched:
-    """One watched domain."""
+    """A followed domain with its news."""
 
     status: DomainStatus
-    """Its checks and numbers."""
+    """When the domain was checked, and its ad counts."""
     events: Sequence[Event]
-    """The worst of its events, merged and with their details."""
+    """The most important events, with related events merged and details loaded."""
     more: int
-    """How many others it has."""
+    """The number of events that did not fit into `events`."""
     began: date | None
-    """The day of its first complete check."""
+    """The day on which the domain's ads were first fetched completely."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,18 +55,18 @@ class NewsPage:
     now: datetime
     since: datetime
     position: int
-    """No news up to here was left out."""
+    """The position to continue after. No news up to this position was missed."""
     domains: Sequence[Watched]
-    """Those with the worst event first, then those without any."""
+    """The domains, ordered by their most important event. Domains without events come last."""
     events: Sequence[Event]
-    """As they are stored, ranked and with their details."""
+    """This page's events: ranked and with details, but not merged."""
     count: int
-    """Of the events on all pages."""
+    """The number of events on all pages."""
     has_more: bool
 
     @property
     def watched(self) -> int:
-        """How many domains there are."""
+        """The number of domains."""
         return len(self.domains)
 
 
@@ -75,37 +78,40 @@ def read_news_page(
     *,
     also_since: date | None = None,
 ) -> NewsPage:
-    """Return the news of a list, or of all that a person follows and their brand alerts.
+    """Return a page of the news of one list, or of all the user's domains and brand alerts.
 
-    `since` is the moment that the numbers are compared with. With `also_since`, the past that was
-    filled in from that day on is added to the news.
+    `since` is the baseline for changes in ad counts. `also_since` adds the backfilled events from
+    that day on, unless the selection starts at a position.
     """
-    span, list_id, end = selection.span, selection.list_id, selection.page * _PAGE
+    span, list_id, end = selection.span, selection.list_id, selection.page * _PAGE_SIZE
     domains = read_domains(connection, user_id, list_id)
     events = read_events(connection, domains, span, user_id)
     if also_since and span.after is None:
         past = read_events(connection, domains, Span(first_day=also_since), user_id)
-        events += [one for one in past if one.position is None]
+        events += [event for event in past if event.position is None]
     listed = frozenset(domains)
     findings = read_brand_events(connection, user_id, span)
-    events += [one for one in findings if not list_id or one.domain.name in listed]
+    events += [event for event in findings if not list_id or event.domain.name in listed]
     events = rank(with_roles(connection, user_id, events))
     if span.after is not None and span.known_after is None:
-        since = min((one.known_at - _INSTANT for one in events), default=read_now(connection))
-    last = read_last_position(connection)
+        # A position has no time, so put the baseline just before the earliest event.
+        since = min(
+            (event.known_at - _MICROSECOND for event in events), default=read_now(connection)
+        )
+    last_position = read_last_position(connection)
     return NewsPage(
         now=read_now(connection),
         since=since,
-        position=last if span.until is None else min(last, span.until),
+        position=last_position if span.until is None else min(last_position, span.until),
         domains=_read_by_domain(connection, domains, events, since),
-        events=with_details(connection, events[end - _PAGE : end]),
+        events=with_details(connection, events[end - _PAGE_SIZE : end]),
         count=len(events),
         has_more=len(events) > end,
     )
 
 
 def read_feed_events(connection: Connection, user_id: int, age: timedelta) -> Sequence[Event]:
-    """Return a person's news up to an age, with a brand finding for each moment that found it."""
+    """Return the user's news no older than `age`. A brand finding repeats each time it is found."""
     span = Span(known_after=read_now(connection) - age)
     findings = [
         Event(
@@ -117,8 +123,8 @@ def read_feed_events(connection: Connection, user_id: int, age: timedelta) -> Se
             verdict=news.review.verdict,
             finding=news,
         )
-        for found in read_brand_feed(connection, user_id, age, most=None)
-        for news in found
+        for batch in read_brand_feed(connection, user_id, age, most=None)
+        for news in batch
     ]
     findings += read_mention_events(connection, user_id, span)
     events = read_events(connection, read_domains(connection, user_id), span, user_id)
@@ -128,22 +134,28 @@ def read_feed_events(connection: Connection, user_id: int, age: timedelta) -> Se
 def _read_by_domain(
     connection: Connection, domains: Sequence[str], events: Sequence[Event], since: datetime
 ) -> Sequence[Watched]:
-    """Return each domain with its events, the worst first, then those without any."""
+    """Group events by domain. Domains without events come last, the failing ones leading."""
     statuses = read_domain_statuses(connection, list(map(DomainName, domains)), since)
     began = read_tracking_began(connection, domains)
-    merged = group(merge(events, folds_moves=False), lambda one: one.domain)
-    named = with_details(connection, [one for own in merged.values() for one in own[:_LINES]])
-    shown = group(named, lambda one: one.domain)
-    places = {domain: place for place, domain in enumerate(merged)}
+    merged = group(merge(events, folds_moves=False), lambda event: event.domain)
+    detailed = with_details(
+        connection, [event for rows in merged.values() for event in rows[:_MAX_DOMAIN_EVENTS]]
+    )
+    shown = group(detailed, lambda event: event.domain)
+    ranks = {domain: index for index, domain in enumerate(merged)}
     return [
         Watched(
-            replace(status, new=sum(one.new_ads for one in merged.get(status.domain, ()))),
+            replace(status, new=sum(event.new_ads for event in merged.get(status.domain, ()))),
             shown.get(status.domain, ()),
-            sum(one.count for one in merged.get(status.domain, ())[_LINES:]),
+            sum(event.count for event in merged.get(status.domain, ())[_MAX_DOMAIN_EVENTS:]),
             began.get(status.domain.name),
         )
         for status in sorted(
             statuses,
-            key=lambda one: (places.get(one.domain, len(places)), not one.failing_since, one.title),
+            key=lambda status: (
+                ranks.get(status.domain, len(ranks)),
+                not status.failing_since,
+                status.title,
+            ),
         )
     ]

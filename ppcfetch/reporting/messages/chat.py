@@ -1,4 +1,8 @@
-"""The JSON that each chat service takes: its shape, its size, and text that stays text."""
+"""Format a notification as the webhook payload for Slack, Teams and other chat services.
+
+`write_body` drops the least important lines until the payload fits the service's size limit. Ad
+text and advertiser names are untrusted, so mentions, links and markup in them are neutralised.
+"""
 
 import json
 import re
@@ -20,37 +24,39 @@ TEAMS = (
     ".powerplatform.microsoft.us",
     ".api.appsplatform.us",
 )
-"""Where workflows of Microsoft Teams listen, also for the US government. They only show cards."""
-_CONNECTORS = (".webhook.office.com", ".webhook.office365.us")
+"""Host suffixes of Teams workflows, including the US government's. Workflows show only cards."""
+_TEAMS_CONNECTORS = (".webhook.office.com", ".webhook.office365.us")
 MENTIONS = str.maketrans("<>", "\u2039\u203a")
-"""In chats, names of strangers must not call everybody: <!channel>."""
+"""Replaces angle brackets, so that an untrusted name such as <!channel> cannot ping everybody."""
 
 MAX_LEAD_LENGTH, MAX_LINE_LENGTH = 450, 1400
-"""Even if every character counts twice, a lead fits Discord and a line a block of Slack."""
+"""Even if every character counts twice, the lead fits Discord and a line fits a Slack block."""
 DISCORD_CHARACTERS = 2000
 MATTERMOST_CHARACTERS = 16_383
 GOOGLE_CHAT_CHARACTERS = 4000
-"""Far less than its 32,000 bytes in any script."""
+"""Stays well below Google Chat's limit of 32,000 bytes in any alphabet."""
 SLACK_BLOCKS, SLACK_BYTES = 50, 12_000
 TEAMS_BYTES, TEAMS_CARD_BYTES = 28_000, 20_000
-"""Its limit of 28 KB includes what Teams adds to a card."""
+"""The card's limit is lower because the 28 KB include what Teams adds to a card."""
 SUPPRESS_EMBEDS = 1 << 2
 
-_KEPT_LINES = 512
-"""Each line is escaped once, however often a message must be shortened until it fits."""
-_GAP = "\u200b"
-_ACTIVE = re.compile(r"(?<=@)(?=\w)|(?<=\])(?=[(:\[])|(?<=:)(?=//)|(?<=www)(?=\.)", re.IGNORECASE)
-"""Places in mentions and links where a gap without width ends their effect."""
-_CONTROLS = re.compile(r"[^\w \u2068\u2069]")
-_MARKDOWN = re.compile(r"[\\*_~`|\[\]#&$]|\A[-+]|(?<=\d)[.)](?= )")
+_CACHE_SIZE = 512
+"""Escaped lines are cached, because a message is rendered again after each dropped line."""
+_ZERO_WIDTH_SPACE = "\u200b"
+_MENTION_OR_LINK_PATTERN = re.compile(
+    r"(?<=@)(?=\w)|(?<=\])(?=[(:\[])|(?<=:)(?=//)|(?<=www)(?=\.)", re.IGNORECASE
+)
+"""Matches where a zero-width space breaks a mention or link, such as after the @ of `@here`."""
+_SYMBOL_PATTERN = re.compile(r"[^\w \u2068\u2069]")
+_MARKDOWN_PATTERN = re.compile(r"[\\*_~`|\[\]#&$]|\A[-+]|(?<=\d)[.)](?= )")
 _LOOKALIKES = str.maketrans("*_~`", "\u2217\uff3f\u223c\u02cb")
-"""Google Chat has no way to escape these."""
+"""Google Chat cannot escape its markup characters, so similar characters replace them."""
 
 _Json = dict[str, Any]
 
 
 class Service(StrEnum):
-    """Who receives a webhook. Its value after # at the end of an address chooses it."""
+    """The kind of webhook receiver. A URL fragment such as `#slack` overrides the detection."""
 
     SLACK = "slack"
     TEAMS = "teams"
@@ -60,16 +66,16 @@ class Service(StrEnum):
     OTHER = "json"
 
 
-_ADDRESSES = {
+_URL_PATTERNS = {
     Service.SLACK: r"hooks\.slack(-gov)?\.com/(services/.*)?|.*/services/T\w+/B\w+/\w+",
-    Service.TEAMS: rf"[^/]*({'|'.join(map(re.escape, TEAMS + _CONNECTORS))})/.*",
+    Service.TEAMS: rf"[^/]*({'|'.join(map(re.escape, TEAMS + _TEAMS_CONNECTORS))})/.*",
     Service.DISCORD: (
         r"(\w+\.)?discord(app)?\.com/(?!.*/slack\Z).*|.*/api/(v\d+/)?webhooks/\d{17,}/[\w-]+"
     ),
     Service.GOOGLE_CHAT: r"chat\.googleapis\.com/.*|.*/v1/spaces/[\w-]+/messages",
     Service.MATTERMOST: r".*/hooks/[a-z0-9]{26}",
 }
-"""Host and path. The path alone is enough for a server of one's own, or behind a relay."""
+"""Patterns for "host/path". The path alone identifies a self-hosted or proxied service."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,179 +87,183 @@ class RankedLine:
     heading: str = ""
     is_warning: bool = False
     evidence: str = ""
-    """Only mail has room for it."""
+    """A supporting quotation from the ads, shown only in e-mails."""
 
 
 @dataclass(frozen=True, slots=True)
 class ChatMessage:
-    """Plain text, of which strangers may have written any part, and links of our own."""
+    """A chat message: untrusted plain text that opens with the `lead`, and trusted links."""
 
     lead: str
     lines: Sequence[str] = ()
-    """The first to be left out, from their end."""
+    """Lines without a rank of their own. They count as rank 0, and are dropped from the end."""
     notes: Sequence[str] = ()
     links: Sequence[tuple[str, str]] = ()
-    """Words and address."""
+    """Pairs of (label, URL)."""
     rest: str = ""
-    """The address of a page with what is left out."""
+    """The URL of a page that shows the dropped lines."""
     ranked: Sequence[RankedLine] = ()
-    """They follow `lines`. Warnings among them are kept even longer than the notes."""
+    """Shown after `lines`. Warnings among them are dropped only after the notes."""
 
     @property
     def paragraphs(self) -> Sequence[str]:
-        """All text in its order."""
+        """All text in display order, including headings."""
         grouped = []
-        for heading, own in groupby(self.ranked, lambda line: line.heading):
+        for heading, lines in groupby(self.ranked, lambda line: line.heading):
             grouped += [f"{heading}:"] if heading else []
-            grouped += [line.text for line in own]
+            grouped += [line.text for line in lines]
         return [self.lead, *self.lines, *grouped, *self.notes]
 
 
 def service_of(url: str) -> Service:
-    """Return who listens at an address."""
+    """Detect the chat service from a webhook's URL; `Service.OTHER` if none matches."""
     parts = urlsplit(url)
     if parts.fragment in set(Service):
         return Service(parts.fragment)
-    place = f"{parts.hostname}/{parts.path.strip('/')}"
-    found = (service for service, pattern in _ADDRESSES.items() if re.fullmatch(pattern, place))
-    return next(found, Service.OTHER)
+    host_and_path = f"{parts.hostname}/{parts.path.strip('/')}"
+    matches = (
+        service
+        for service, pattern in _URL_PATTERNS.items()
+        if re.fullmatch(pattern, host_and_path)
+    )
+    return next(matches, Service.OTHER)
 
 
 def write_body(service: Service, message: ChatMessage, data: Mapping[str, object]) -> bytes:
-    """Return as much of the message as a chat takes; for any other receiver, the data."""
+    """Return the JSON body: `message` shortened to fit a chat, or `data` for other receivers."""
     if service is Service.OTHER:
-        return _encoded(data)
-    written: _Json = {}
-    for shorter in _shortened(message):
-        written, fits = _WRITERS[service](shorter)
+        return _encode_json(data)
+    payload: _Json = {}
+    for shorter in _shorter_versions(message):
+        payload, fits = _PAYLOAD_BUILDERS[service](shorter)
         if fits:
             break
-    # A workflow may be a program that reads the data.
-    if service is Service.TEAMS and len(both := _encoded({**data, **written})) <= TEAMS_BYTES:
+    # A Teams workflow may process the structured data, so include it if it fits.
+    if service is Service.TEAMS and len(both := _encode_json({**data, **payload})) <= TEAMS_BYTES:
         return both
-    return _encoded(written)
+    return _encode_json(payload)
 
 
 def inert(text: str) -> str:
-    """Return text that reads the same, but mentions nobody and has no link markup."""
-    return _inert(text)
+    """Return text that looks the same, but cannot trigger a mention or form a link."""
+    return _neutralise_cached(text)
 
 
-@lru_cache(_KEPT_LINES)
-def _inert(text: str) -> str:
-    return _ACTIVE.sub(_GAP, text.translate(MENTIONS))
+@lru_cache(_CACHE_SIZE)
+def _neutralise_cached(text: str) -> str:
+    return _MENTION_OR_LINK_PATTERN.sub(_ZERO_WIDTH_SPACE, text.translate(MENTIONS))
 
 
-def _shortened(message: ChatMessage) -> Iterator[ChatMessage]:
+def _shorter_versions(message: ChatMessage) -> Iterator[ChatMessage]:
     """Yield the message, then ever shorter ones that say how much they leave out."""
-    lead = _line(message.lead, MAX_LEAD_LENGTH)
+    lead = _clean_line(message.lead, MAX_LEAD_LENGTH)
     ranked = [
-        *(RankedLine(_line(text), rank=0) for text in message.lines),
-        *(replace(line, text=_line(line.text)) for line in message.ranked),
+        *(RankedLine(_clean_line(text), rank=0) for text in message.lines),
+        *(replace(line, text=_clean_line(line.text)) for line in message.ranked),
     ]
-    notes = [_line(note) for note in message.notes]
+    notes = [_clean_line(note) for note in message.notes]
     shorter = replace(message, lead=lead, lines=(), ranked=ranked, notes=notes)
     yield shorter
     warnings = sum(line.is_warning for line in ranked)
-    for missing in range(1, len(ranked) + len(notes) + 1):
-        more = plural(missing, "{} more line did not fit", "{} more lines did not fit")
-        shorter = _without_last(shorter)
-        if lost := warnings - sum(line.is_warning for line in shorter.ranked):
-            more += plural(lost, ", with {} warning", ", with {} warnings")
+    for dropped in range(1, len(ranked) + len(notes) + 1):
+        more = plural(dropped, "{} more line did not fit", "{} more lines did not fit")
+        shorter = _drop_least_important(shorter)
+        if dropped_warnings := warnings - sum(line.is_warning for line in shorter.ranked):
+            more += plural(dropped_warnings, ", with {} warning", ", with {} warnings")
         shorter = replace(shorter, links=[*message.links, (more, message.rest)])
         yield shorter
     yield ChatMessage(lead)
 
 
-def _without_last(message: ChatMessage) -> ChatMessage:
-    """Return a message without its least important line."""
+def _drop_least_important(message: ChatMessage) -> ChatMessage:
+    """Drop the line with the highest rank, but drop notes before any warning."""
     last = max(reversed(message.ranked), key=lambda line: line.rank, default=None)
     if last is None or (last.is_warning and message.notes):
         return replace(message, notes=message.notes[:-1])
     return replace(message, ranked=[line for line in message.ranked if line is not last])
 
 
-def _line(text: str, longest: int = MAX_LINE_LENGTH) -> str:
-    """Return one line without control characters, except those that isolate a name."""
-    visible = _CONTROLS.sub(lambda found: plain(found[0]), " ".join(text.split()))
-    return shorten(visible, longest) or "…"
+def _clean_line(text: str, max_length: int = MAX_LINE_LENGTH) -> str:
+    """Return one truncated line without control characters, except Unicode bidi isolates."""
+    visible = _SYMBOL_PATTERN.sub(lambda match: plain(match[0]), " ".join(text.split()))
+    return shorten(visible, max_length) or "…"
 
 
-def _slack(message: ChatMessage) -> tuple[_Json, bool]:
+def _slack_payload(message: ChatMessage) -> tuple[_Json, bool]:
     texts: list[_Json] = [
-        {"type": "plain_text", "text": inert(one), "emoji": False} for one in message.paragraphs
+        {"type": "plain_text", "text": inert(line), "emoji": False} for line in message.paragraphs
     ]
     if message.links:
-        links = (f"<{escape(url)}|{escape(words, quote=False)}>" for words, url in message.links)
+        links = (f"<{escape(url)}|{escape(label, quote=False)}>" for label, url in message.links)
         texts.append({"type": "mrkdwn", "text": " · ".join(links), "verbatim": True})
-    written = {
+    payload = {
         "text": escape(inert(message.lead), quote=False),
         "mrkdwn": False,
         "unfurl_links": False,
         "blocks": [{"type": "section", "text": text} for text in texts],
     }
-    return written, len(texts) <= SLACK_BLOCKS and len(_encoded(written)) <= SLACK_BYTES
+    return payload, len(texts) <= SLACK_BLOCKS and len(_encode_json(payload)) <= SLACK_BYTES
 
 
-def _teams(message: ChatMessage) -> tuple[_Json, bool]:
-    """Return an adaptive card. Its runs of text know no markup that a stranger could write."""
+def _teams_payload(message: ChatMessage) -> tuple[_Json, bool]:
+    """Build an Adaptive Card. Its TextRun elements ignore markup, so untrusted text is safe."""
     card = {
         "type": "AdaptiveCard",
         "version": "1.4",
         "body": [
-            {"type": "RichTextBlock", "inlines": [{"type": "TextRun", "text": inert(one)}]}
-            for one in message.paragraphs
+            {"type": "RichTextBlock", "inlines": [{"type": "TextRun", "text": inert(line)}]}
+            for line in message.paragraphs
         ],
         "actions": [
-            {"type": "Action.OpenUrl", "title": words, "url": url} for words, url in message.links
+            {"type": "Action.OpenUrl", "title": label, "url": url} for label, url in message.links
         ],
     }
     attachment = {"contentType": "application/vnd.microsoft.card.adaptive", "content": card}
-    written = {"type": "message", "attachments": [attachment]}
-    return written, len(json.dumps(written)) <= TEAMS_CARD_BYTES
+    payload = {"type": "message", "attachments": [attachment]}
+    return payload, len(json.dumps(payload)) <= TEAMS_CARD_BYTES
 
 
-def _discord(message: ChatMessage) -> tuple[_Json, bool]:
-    text = _markdown(message)
-    written = {"content": text, "allowed_mentions": {"parse": []}, "flags": SUPPRESS_EMBEDS}
-    return written, len(text.encode("utf-16-le")) // 2 <= DISCORD_CHARACTERS
+def _discord_payload(message: ChatMessage) -> tuple[_Json, bool]:
+    text = _render_markdown(message)
+    payload = {"content": text, "allowed_mentions": {"parse": []}, "flags": SUPPRESS_EMBEDS}
+    return payload, len(text.encode("utf-16-le")) // 2 <= DISCORD_CHARACTERS
 
 
-def _mattermost(message: ChatMessage) -> tuple[_Json, bool]:
-    text = _markdown(message)
+def _mattermost_payload(message: ChatMessage) -> tuple[_Json, bool]:
+    text = _render_markdown(message)
     return {"text": text}, len(text) <= MATTERMOST_CHARACTERS
 
 
-def _google_chat(message: ChatMessage) -> tuple[_Json, bool]:
-    lines = map(_with_lookalikes, message.paragraphs)
-    text = "\n".join([*lines, *(f"<{url}|{inert(words)}>" for words, url in message.links)])
+def _google_chat_payload(message: ChatMessage) -> tuple[_Json, bool]:
+    lines = map(_escape_google_chat, message.paragraphs)
+    text = "\n".join([*lines, *(f"<{url}|{inert(label)}>" for label, url in message.links)])
     return {"text": text}, len(text) <= GOOGLE_CHAT_CHARACTERS
 
 
-@lru_cache(_KEPT_LINES)
-def _with_lookalikes(text: str) -> str:
+@lru_cache(_CACHE_SIZE)
+def _escape_google_chat(text: str) -> str:
     return inert(text).translate(_LOOKALIKES)
 
 
-@lru_cache(_KEPT_LINES)
-def _escaped(text: str) -> str:
-    return _MARKDOWN.sub(r"\\\g<0>", inert(text))
+@lru_cache(_CACHE_SIZE)
+def _escape_markdown(text: str) -> str:
+    return _MARKDOWN_PATTERN.sub(r"\\\g<0>", inert(text))
 
 
-def _markdown(message: ChatMessage) -> str:
-    links = (f"[{_escaped(words)}]({url})" for words, url in message.links)
-    return "\n".join([*map(_escaped, message.paragraphs), *links])
+def _render_markdown(message: ChatMessage) -> str:
+    links = (f"[{_escape_markdown(label)}]({url})" for label, url in message.links)
+    return "\n".join([*map(_escape_markdown, message.paragraphs), *links])
 
 
-def _encoded(written: Mapping[str, object]) -> bytes:
-    return json.dumps(written, ensure_ascii=False).encode(errors="replace")
+def _encode_json(payload: Mapping[str, object]) -> bytes:
+    return json.dumps(payload, ensure_ascii=False).encode(errors="replace")
 
 
-_WRITERS: Mapping[Service, Callable[[ChatMessage], tuple[_Json, bool]]] = {
-    Service.SLACK: _slack,
-    Service.TEAMS: _teams,
-    Service.DISCORD: _discord,
-    Service.GOOGLE_CHAT: _google_chat,
-    Service.MATTERMOST: _mattermost,
+_PAYLOAD_BUILDERS: Mapping[Service, Callable[[ChatMessage], tuple[_Json, bool]]] = {
+    Service.SLACK: _slack_payload,
+    Service.TEAMS: _teams_payload,
+    Service.DISCORD: _discord_payload,
+    Service.GOOGLE_CHAT: _google_chat_payload,
+    Service.MATTERMOST: _mattermost_payload,
 }
-"""Each returns the JSON, and whether the service takes that much."""
+"""Each builder returns (payload, whether it fits the service's size limit)."""

@@ -1,4 +1,8 @@
-"""What a notification says about the domains without news: whether they were checked at all."""
+"""Describe in a notification which of the subscriber's domains were checked, and which were not.
+
+A *check* is one update of a domain's ads. Without these sentences, a reader could mistake a missed
+or failed check for "nothing happened". `finding` collects the numbers.
+"""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -18,61 +22,61 @@ _SUBJECTS = {
 
 @dataclass(frozen=True, slots=True)
 class Coverage:
-    """The state of a subscription's domains. Watched advertisers count among them."""
+    """The checks since a subscription's last notification. Watched advertisers count as domains."""
 
     since: datetime
-    """The time of the notification before."""
+    """The time of the previous notification."""
     now: datetime
     zone: tzinfo = UTC
     followed: int = 0
     quiet_domains: int = 0
-    """Those that were checked since, and have no news."""
+    """The number of domains that were checked and have no news."""
     quiet_advertisers: int = 0
     has_advertisers: bool = False
     unchecked: Sequence[str] = ()
-    """The names of those that have no news, were not checked since and are not failing."""
+    """The domains that were not checked, have no news and are not failing."""
     failing: Mapping[str, datetime] = field(default_factory=dict, hash=False)
-    """By name, since when each of them could not be checked completely."""
+    """When each failing domain's checks began to fail, by name."""
     unread: Sequence[str] = ()
-    """The names of those without news so far, whose ads were checked but are not all read."""
+    """The checked domains without news so far, whose ad texts have not all been read yet."""
     has_lesser: bool = False
-    """Has no effect any more."""
+    """Unused; kept for backward compatibility."""
     last_checks: Mapping[str, datetime | None] = field(default_factory=dict, hash=False)
-    """By name, the last check of each `unchecked` one; None if it has had none."""
+    """When each `unchecked` domain was last checked; None if never."""
     checked_with_news: int = 0
-    """The domains that were checked since, and have news, however minor."""
+    """The number of domains that were checked and have news, however minor."""
     rhythm: Rhythm = Rhythm.AT_ONCE
 
     @property
     def newly_failing(self) -> Sequence[str]:
-        """The names of those whose failure is worth a notification. It is that only once."""
+        """The domains that began to fail in this period. Only new failures trigger sending."""
         return [name for name, began in self.failing.items() if self.is_recent(began)]
 
     @property
     def has_checks(self) -> bool:
-        """Whether any domain was checked since the notification before."""
-        return self._checked > 0
+        """Whether any domain was checked since the previous notification."""
+        return self._checked_count > 0
 
     @property
     def neutral_subject(self) -> str:
-        """The subject of a notification that no event heads."""
+        """The subject line to use if no event is important enough to supply it."""
         return _SUBJECTS[self.rhythm].format(plural(self.followed, "{} company", "{} companies"))
 
     @property
-    def _checked(self) -> int:
+    def _checked_count(self) -> int:
         without_news = self.quiet_domains + self.quiet_advertisers + len(self.unread)
         return without_news + self.checked_with_news
 
     def is_recent(self, when: datetime) -> bool:
-        """Return whether a time lies between the notification before and this one."""
+        """Return whether a time lies between the previous notification and now."""
         return self.since < when <= self.now
 
     def notes(self) -> tuple[str, ...]:
-        """Return the sentences that follow the news."""
-        return tuple(self._gaps())
+        """Return the closing sentences about unchecked, unread and failing domains."""
+        return tuple(self._describe_gaps())
 
     def notice(self) -> Notice:
-        """Return a notification that tells what was checked, and never that nothing happened."""
+        """Return a notification that only reports checks. It never claims that nothing happened."""
         lead = self._describe_checks()
         if self.newly_failing:
             lead = _("{} cannot be checked.").format(isolate(self.newly_failing[0]))
@@ -80,36 +84,40 @@ class Coverage:
             return Notice(self.neutral_subject, lead, notes=self.notes())
         return Notice(lead.removesuffix("."), lead, notes=self.notes())
 
-    def _gaps(self) -> Iterator[str]:
+    def _describe_gaps(self) -> Iterator[str]:
         if self.unchecked:
             yield with_one_full_stop(self._describe_unchecked())
         if self.unread:
-            names = _list([isolate(name) for name in self.unread])
+            names = _join_names([isolate(name) for name in self.unread])
             yield with_one_full_stop(
                 _("Not all ads are read, so news may be missing: {}.").format(names)
             )
         if self.failing:
-            newest_first = sorted(self.failing.items(), key=lambda one: one[1], reverse=True)
-            names = _list(
-                [_("{} since {}").format(isolate(name), self._day(at)) for name, at in newest_first]
+            newest_first = sorted(self.failing.items(), key=lambda item: item[1], reverse=True)
+            names = _join_names(
+                [
+                    _("{} since {}").format(isolate(name), self._format_day(at))
+                    for name, at in newest_first
+                ]
             )
             yield _("Could not be checked completely: {}. We keep trying.").format(names)
 
     def _describe_unchecked(self) -> str:
+        """List the unchecked domains, giving the day of their last check once if it is the same."""
         times = {name: self.last_checks.get(name, self.since) for name in self.unchecked}
-        days = {isolate(name): at and self._day(at) for name, at in times.items()}
+        days = {isolate(name): at and self._format_day(at) for name, at in times.items()}
         if len(set(days.values())) > 1:
-            each = [
+            entries = [
                 _("{} since {}").format(name, day) if day else name for name, day in days.items()
             ]
-            return _("Not checked: {}.").format(_list(each))
-        names = _list(list(days))
+            return _("Not checked: {}.").format(_join_names(entries))
+        names = _join_names(list(days))
         if day := next(iter(days.values())):
             return _("Not checked since {}: {}.").format(day, names)
         return _("Not checked yet: {}.").format(names)
 
     def _describe_checks(self) -> str:
-        count, checked = self.followed, self._checked
+        count, checked = self.followed, self._checked_count
         if not count:
             return _("There are no domains to tell you about yet.")
         if checked >= count:
@@ -119,8 +127,8 @@ class Coverage:
                 "We checked the {} companies you follow.",
             )
         if checked:
-            words = _("We checked {} of the {} companies you follow.")
-            return words.format(number(checked), number(count))
+            template = _("We checked {} of the {} companies you follow.")
+            return template.format(number(checked), number(count))
         if self.has_advertisers:
             return _("Not everything that you follow was checked.")
         if not self.failing:
@@ -135,11 +143,11 @@ class Coverage:
             "None of your {} domains could be checked.",
         )
 
-    def _day(self, when: datetime) -> str:
+    def _format_day(self, when: datetime) -> str:
         return name_day(when.astimezone(self.zone).date(), self.now.astimezone(self.zone).date())
 
 
-def _list(names: Sequence[str]) -> str:
+def _join_names(names: Sequence[str]) -> str:
     if len(names) <= MAX_NAMES:
         return "; ".join(names)
     return _("{}; and {} more").format("; ".join(names[:MAX_NAMES]), number(len(names) - MAX_NAMES))

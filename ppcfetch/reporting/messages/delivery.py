@@ -1,8 +1,9 @@
-"""Run a message's job: find out what is new, write it down, send it, and note that it was sent.
+"""The worker job that sends one notification by e-mail or webhook; see `send_message`.
 
-What a message says is stored before it is sent, and sent again under the same ID while the
-receiver does not answer. A reader gets it twice only if its arrival is never stored, as when the
-receiver's reply is lost, or the process dies or loses its lease after sending it.
+The job first saves the content (a `Notice`) in its checkpoint, so retries send the same content
+under the same ID. After sending, it advances the subscription's `told_position`, the serial number
+of the last reported event. A duplicate arrives only if success is never recorded: the response is
+lost, or the worker dies or loses its lease just after sending.
 """
 
 import secrets
@@ -35,23 +36,23 @@ from ppcfetch.words import _, moment
 
 FIRST_DELAY = timedelta(minutes=1)
 MAX_DELAY = timedelta(hours=1)
-"""Between two attempts. With as many as an outage allows, they last for two days."""
+"""The cap on the exponential backoff. `ATTEMPTS_IN_OUTAGE` attempts then span two days."""
 
-_TOLD = text("""
+_ADVANCE_POSITION = text("""
 UPDATE subscriptions SET told_until = :until, told_position = greatest(told_position, :position),
     skipped_domains = CASE WHEN :until < skipped_until THEN skipped_domains ELSE '{}' END
 WHERE id = :id
 """)
-_TOLD_NOTICES = text("""
+_ADVANCE_WATCH_POSITION = text("""
 UPDATE subscriptions SET told_notice = greatest(told_notice, :position) WHERE id = :id
 """)
-_SENT = text("""
+_RECORD_SUCCESS = text("""
 UPDATE subscriptions SET problem = NULL, mail_failing_since = NULL,
     sent_at = CASE WHEN :sent THEN clock_timestamp() ELSE sent_at END
 WHERE id = :id
 """)
-# A notice of an earlier release covers what was known at a time.
-_POSITION_AT = text("""
+# Notices saved by earlier releases have a time but no position. This derives the position.
+_SELECT_POSITION_AT = text("""
 SELECT coalesce(min(position) - 1, last_position()) FROM (
     SELECT position, known_at FROM events
     UNION ALL SELECT position, found_at FROM brand_ads
@@ -59,16 +60,18 @@ SELECT coalesce(min(position) - 1, last_position()) FROM (
 ) every
 WHERE known_at > :until AND position > (SELECT told_position FROM subscriptions WHERE id = :id)
 """)
-_MAIL_FAILING = text("""
+_SET_MAIL_FAILING = text("""
 UPDATE subscriptions
 SET mail_failing_since = CASE WHEN :is_failing THEN coalesce(mail_failing_since, now()) END
 WHERE id = :id
 """)
-_QUEUED_AT = text("SELECT created_at FROM jobs WHERE id = :job")
-_PROBLEM = text("UPDATE subscriptions SET problem = :problem WHERE id = :id")
-_PAUSE = text("UPDATE subscriptions SET problem = :problem, next_at = NULL WHERE id = :id")
-# At once would mean to try a receiver that refuses every ten minutes.
-_DIED = text("""
+_SELECT_QUEUED_AT = text("SELECT created_at FROM jobs WHERE id = :job")
+_RECORD_PROBLEM = text("UPDATE subscriptions SET problem = :problem WHERE id = :id")
+_PAUSE_SUBSCRIPTION = text(
+    "UPDATE subscriptions SET problem = :problem, next_at = NULL WHERE id = :id"
+)
+# Delay "at once" subscriptions by a day, or a refusing receiver would be tried every ten minutes.
+_RECORD_DEAD_JOBS = text("""
 UPDATE subscriptions SET problem = jobs.error,
     next_at = CASE WHEN rhythm = 'at once' AND next_at IS NOT NULL
         THEN clock_timestamp() + interval '1 day' ELSE next_at END
@@ -76,7 +79,7 @@ FROM jobs
 WHERE jobs.id = ANY(:jobs) AND jobs.state = 'dead'
     AND subscriptions.id = CAST(jobs.task ->> 'subscription' AS bigint)
 """)
-_SUPERSEDED = text("""
+_SELECT_IS_SUPERSEDED = text("""
 SELECT told_until >= CAST(jobs.checkpoint ->> 'until' AS timestamptz)
 FROM jobs JOIN subscriptions ON subscriptions.id = CAST(jobs.task ->> 'subscription' AS bigint)
 WHERE jobs.id = :job
@@ -85,22 +88,22 @@ WHERE jobs.id = :job
 
 @dataclass(frozen=True, slots=True)
 class Outlet:
-    """How messages leave this installation."""
+    """Sends notifications using this installation's mail and webhook settings."""
 
     site: str
-    """The address of the site, for links."""
+    """The site's base URL, for links."""
     mail: MailServer | None = None
     networks: Sequence[Network] = ()
-    """Private networks that webhooks may be in."""
+    """The private networks that webhooks are allowed to reach."""
 
     def deliver(self, subscription: Subscription, notice: Notice, message_id: str) -> None:
-        """Send a message. Raises: MessageRefused, MessageNotSent."""
-        places = Places(self.site, f"{self.site}/messages/stop/{subscription.stop_token}")
+        """Render and send a notice. Raises: MessageRefused, MessageNotSent."""
+        urls = Places(self.site, f"{self.site}/messages/stop/{subscription.stop_token}")
         if subscription.choice.list_id:
-            places = replace(places, overview=f"/lists/{subscription.choice.list_id}")
+            urls = replace(urls, overview=f"/lists/{subscription.choice.list_id}")
         if subscription.channel is Channel.WEBHOOK:
             hook = Webhook(subscription.address, subscription.secret or "", self.networks)
-            body = write_json(notice, places, hook.host, service_of(hook.url))
+            body = write_json(notice, urls, hook.host, service_of(hook.url))
             post(hook, body, message_id=message_id)
             return
         if self.mail is None:
@@ -108,11 +111,11 @@ class Outlet:
         mail = Mail(
             subscription.address,
             notice.subject,
-            write_text(notice, places),
-            write_html(notice, places),
+            write_text(notice, urls),
+            write_html(notice, urls),
             message_id=f"<{message_id}@{self.mail.sender.domain}>",
             headers={
-                "List-Unsubscribe": f"<{places.stop}>",
+                "List-Unsubscribe": f"<{urls.stop}>",
                 "List-Unsubscribe-Post": "List-Unsubscribe=One-Click",
             },
         )
@@ -120,7 +123,7 @@ class Outlet:
 
 
 def send_message(run: Run, *, database: Engine, steps: Steps, outlet: Outlet) -> Iterator[None]:
-    """Send one message, unless nothing is new.
+    """Prepare and save a notification, yield to the worker, then send it. There may be none.
 
     Raises: LeaseLost, Retryable, Permanent; `queue.outcome.decide` says what each means.
     """
@@ -131,89 +134,101 @@ def send_message(run: Run, *, database: Engine, steps: Steps, outlet: Outlet) ->
         steps.save(run, {}, ended=True)
         return
     if "notice" not in run.lease.job.checkpoint:
-        prepared, held = finding.prepare_and_hold(database, subscription, is_test=task["test"])
+        prepared, deferred = finding.prepare_and_hold(database, subscription, is_test=task["test"])
         notice, until, position = prepared
         if notice is None:
-            note = partial(_note_told, subscription.id, until, position, sent=False, held=held)
-            steps.save(run, {}, write=note, ended=True)
+            record = partial(
+                _record_reported, subscription.id, until, position, sent=False, deferred=deferred
+            )
+            steps.save(run, {}, write=record, ended=True)
             return
-        written = {"notice": notice.to_json(), "until": until.isoformat(), "held": held}
-        steps.save(run, {**written, "id": secrets.token_hex(12)})
+        checkpoint = {"notice": notice.to_json(), "until": until.isoformat(), "held": deferred}
+        steps.save(run, {**checkpoint, "id": secrets.token_hex(12)})
         yield
-    _send(run, subscription, database=database, steps=steps, outlet=outlet)
+    _send_saved_notice(run, subscription, database=database, steps=steps, outlet=outlet)
 
 
-def _send(
+def _send_saved_notice(
     run: Run, subscription: Subscription, *, database: Engine, steps: Steps, outlet: Outlet
 ) -> None:
+    """Send the checkpoint's notice. On failure, record the problem or raise to be retried."""
     job = run.lease.job
-    stored, is_test = job.checkpoint, job.task["test"]
-    until = None if is_test else datetime.fromisoformat(stored["until"])
-    notice = Notice.from_json(stored["notice"])
+    checkpoint, is_test = job.checkpoint, job.task["test"]
+    until = None if is_test else datetime.fromisoformat(checkpoint["until"])
+    notice = Notice.from_json(checkpoint["notice"])
     if since := subscription.mail_failing_since:
-        late = _("This site could not send you e-mail from {} until now.").format(moment(since))
-        notice = replace(notice, notes=(late, *notice.notes))
+        note = _("This site could not send you e-mail from {} until now.").format(moment(since))
+        notice = replace(notice, notes=(note, *notice.notes))
     try:
-        outlet.deliver(subscription, notice, stored["id"])
+        outlet.deliver(subscription, notice, checkpoint["id"])
     except (MessageNotSent, MessageRefused) as error:
-        is_ours = False
+        is_our_fault = False
         if subscription.channel is Channel.MAIL and not is_test:
             with translated(), database.begin() as connection:
-                queued_at = connection.execute(_QUEUED_AT, {"job": job.id}).one().created_at
-                is_ours = not is_recipients_fault(connection, error, queued_at)
-                connection.execute(_MAIL_FAILING, {"id": subscription.id, "is_failing": is_ours})
-        # Only the owner can repair a receiver, so no job dies and no operator is alarmed. The news
-        # stays untold. Whoever waits for a test can try again.
+                queued_at = connection.execute(_SELECT_QUEUED_AT, {"job": job.id}).one().created_at
+                is_our_fault = not is_recipients_fault(connection, error, queued_at)
+                connection.execute(
+                    _SET_MAIL_FAILING, {"id": subscription.id, "is_failing": is_our_fault}
+                )
+        # Only the subscriber can fix a broken receiver, so end the job normally and raise no
+        # operator alarm. The news stays unreported. A user can simply repeat a failed test.
         is_final = isinstance(error, MessageRefused) or job.attempts + 1 >= ATTEMPTS_IN_OUTAGE
-        if is_test or (is_final and not is_ours):
-            note = _PROBLEM if is_test else _PAUSE
-            values = {"id": subscription.id, "problem": str(error)}
-            steps.save(run, {}, write=lambda found: found.execute(note, values), ended=True)
+        if is_test or (is_final and not is_our_fault):
+            statement = _RECORD_PROBLEM if is_test else _PAUSE_SUBSCRIPTION
+            parameters = {"id": subscription.id, "problem": str(error)}
+            steps.save(
+                run,
+                {},
+                write=lambda connection: connection.execute(statement, parameters),
+                ended=True,
+            )
             return
         delay = min(FIRST_DELAY * (1 << min(job.attempts, 10)), MAX_DELAY)
-        asked = error.retry_after if isinstance(error, MessageNotSent) else None
-        raise MessageNotSent(str(error), retry_after=max(delay, asked or delay)) from error
-    told = partial(
-        _note_told,
+        requested_delay = error.retry_after if isinstance(error, MessageNotSent) else None
+        raise MessageNotSent(
+            str(error), retry_after=max(delay, requested_delay or delay)
+        ) from error
+    record = partial(
+        _record_reported,
         subscription.id,
         until,
         notice.position,
         sent=True,
         watch_position=notice.watch_position,
-        held=stored.get("held", ()),
+        deferred=checkpoint.get("held", ()),
     )
-    steps.save(run, {}, write=told, ended=True)
+    steps.save(run, {}, write=record, ended=True)
 
 
-def _note_told(
+def _record_reported(
     subscription_id: int,
     until: datetime | None,
     position: int | None,
     connection: Connection,
     *,
     sent: bool,
-    held: Sequence[int],
+    deferred: Sequence[int],
     watch_position: int = 0,
 ) -> None:
-    """Store how far a subscription has been told. A test, without `until`, tells nothing."""
-    values = {"id": subscription_id, "until": until, "sent": sent}
-    connection.execute(_SENT, values)
+    """Clear the subscription's problem. Advance its position unless `until` is None (a test)."""
+    parameters = {"id": subscription_id, "until": until, "sent": sent}
+    connection.execute(_RECORD_SUCCESS, parameters)
     if until is not None:
         if position is None:
-            position = connection.scalar(_POSITION_AT, values)
-        connection.execute(_TOLD, values | {"position": position})
-        connection.execute(_TOLD_NOTICES, values | {"position": watch_position})
-        store_held_events(connection, subscription_id, held)
+            position = connection.scalar(_SELECT_POSITION_AT, parameters)
+        connection.execute(_ADVANCE_POSITION, parameters | {"position": position})
+        connection.execute(_ADVANCE_WATCH_POSITION, parameters | {"position": watch_position})
+        store_held_events(connection, subscription_id, deferred)
 
 
 class MessageJobs:
-    """What the end of a message's job means (`ppcfetch.queue.postgres.kinds.Kind`)."""
+    """The queue's hooks for notification jobs (`ppcfetch.queue.postgres.kinds.Kind`)."""
 
     def ended(self, connection: Connection, job_ids: Sequence[int]) -> None:
-        """Store for the person why a message could not be sent."""
-        connection.execute(_DIED, {"jobs": list(job_ids)})
+        """Copy the errors of dead jobs to their subscriptions, where users can see them."""
+        connection.execute(_RECORD_DEAD_JOBS, {"jobs": list(job_ids)})
 
     def reopened(self, connection: Connection, job_id: int) -> None:
-        """Allow another attempt, unless a later message has said the same."""
-        if connection.scalar(_SUPERSEDED, {"job": job_id}):
+        """Refuse to retry a job whose news a later notification has already covered."""
+        if connection.scalar(_SELECT_IS_SUPERSEDED, {"job": job_id}):
             raise NotAllowedNow("a later message has said the same")

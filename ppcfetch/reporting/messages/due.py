@@ -1,7 +1,8 @@
-"""Queue the messages that are due: `due_facts` reads how things stand, and `due_rule` decides.
+"""Queue a job for each subscription whose notification is due. Workers call this periodically.
 
-A subscription that is due gets a job in the same transaction that moves its next time on. While
-that job is tried again, no other is queued: what is new in the meantime follows afterwards.
+`due_facts` reads the subscriptions' state, and `due_rule` decides. The job is inserted in the same
+transaction that advances `next_at`. While a job is being retried, its subscription gets no second
+job; news that arrives meanwhile goes into the following notification.
 """
 
 from collections.abc import Sequence
@@ -22,11 +23,12 @@ from ppcfetch.tracking.lateness.lateness import note_late_watches
 from ppcfetch.tracking.lateness.stoppages import why_checks_stopped
 
 MESSAGE = "message"
-"""The kind of job that sends a message."""
+"""The kind of job that sends a notification."""
 MAX_PER_ROUND = 200
 
-# A day or a week has an hour more when summer time ends.
-_AHEAD_OF_CLOCK = text("""
+# Subscriptions with times too far in the future, which means that the clock was set back. The
+# limits allow for the extra hour when daylight saving ends.
+_LOCK_AHEAD_OF_CLOCK = text("""
 SELECT subscriptions.id, rhythm, weekday, hour, time_zone, now, is_planned_too_late
 FROM subscriptions JOIN users ON users.id = user_id, clock_timestamp() AS now, LATERAL (
     SELECT next_at > now + CASE rhythm
@@ -44,7 +46,7 @@ UPDATE subscriptions SET told_until = least(told_until, clock_timestamp()),
 WHERE told_until > clock_timestamp()
 """)
 
-# Candidates are read without a lock. One that has changed since then is left to the next round.
+# Candidates are read without a lock. A row that has changed since (`xmin`) waits for the next call.
 _LOCK_UNCHANGED = text("""
 SELECT subscriptions.id, user_id, rhythm, weekday, hour, time_zone, clock_timestamp() AS now
 FROM subscriptions JOIN users ON users.id = user_id
@@ -59,11 +61,12 @@ WHERE id IN (
     LIMIT :count FOR UPDATE SKIP LOCKED
 )
 """)
-_MOVE_ON = text("UPDATE subscriptions SET next_at = :next WHERE id = :id")
-_WAIT = text("UPDATE subscriptions SET waiting_since = :now WHERE id = :id")
+_SET_NEXT_TIME = text("UPDATE subscriptions SET next_at = :next WHERE id = :id")
+_BEGIN_WAITING = text("UPDATE subscriptions SET waiting_since = :now WHERE id = :id")
 
-# The notice that the bulk pool stands still must not wait in that pool, nor behind a message there.
-_STRANDED = text("""
+# Notification jobs stuck in the bulk pool, which is paused or has no workers. They move to the
+# interactive pool, or the notification about that very outage would be stuck too.
+_SELECT_STRANDED_JOBS = text("""
 SELECT id, requester FROM jobs
 WHERE kind = 'message' AND state = 'queued' AND pool = 'bulk' AND due_at <= clock_timestamp()
     AND NOT EXISTS (SELECT FROM pauses WHERE pool = 'interactive')
@@ -76,10 +79,10 @@ ORDER BY id
 
 
 def queue_due(engine: Engine, every: timedelta | None = None) -> int:
-    """Queue a job for each subscription that is due; return how many. The next sweep admits them.
+    """Queue a job for each due subscription, and return the number of jobs.
 
-    Times that lie too far ahead, because the clock was set back, are corrected first. `every` is
-    the rhythm of watches, by which they are late.
+    The queue's next sweep releases the jobs to workers. `every` is the interval at which watched
+    domains should be checked; late checks are recorded first, so that notifications can name them.
 
     Raises: DatabaseUnavailable.
     """
@@ -89,55 +92,62 @@ def queue_due(engine: Engine, every: timedelta | None = None) -> int:
         note_reasons(connection)
         _correct_times(connection)
         candidates = read_candidates(connection)
-        news = read_news(connection, [one.id for one in candidates])
-        candidates = [one for one in candidates if one.id in news]  # Others were just deleted.
-        is_any_at_once = any(one.rhythm == Rhythm.AT_ONCE for one in candidates)
+        facts = read_news(connection, [sub.id for sub in candidates])
+        # Skip subscriptions deleted since the previous query.
+        candidates = [sub for sub in candidates if sub.id in facts]
+        is_any_at_once = any(sub.rhythm == Rhythm.AT_ONCE for sub in candidates)
         has_stopped = is_any_at_once and bool(why_checks_stopped(connection))
-        steps = {one.id: decide(one, news[one.id], has_stopped=has_stopped) for one in candidates}
-        locked = _lock(connection, [one for one in candidates if steps[one.id] is not Step.NOTHING])
-        _skip_quiet_days(connection, [one for one in candidates if is_quiet(one, news[one.id])])
+        actions = {
+            sub.id: decide(sub, facts[sub.id], has_stopped=has_stopped) for sub in candidates
+        }
+        locked = _lock_unchanged(
+            connection, [sub for sub in candidates if actions[sub.id] is not Step.NOTHING]
+        )
+        _skip_quiet_days(connection, [sub for sub in candidates if is_quiet(sub, facts[sub.id])])
         for row in locked:
-            if steps[row.id] is Step.BEGIN_WAITING:
-                connection.execute(_WAIT, {"id": row.id, "now": row.now})
+            if actions[row.id] is Step.BEGIN_WAITING:
+                connection.execute(_BEGIN_WAITING, {"id": row.id, "now": row.now})
             else:
-                _plan_next(connection, row)
+                _schedule_next(connection, row)
                 put_message(connection, row.id, row.user_id)
     with translated(), engine.begin() as connection:
-        for job in connection.execute(_STRANDED).all():
+        for job in connection.execute(_SELECT_STRANDED_JOBS).all():
             promote(connection, job.id, job.requester)
-    return sum(steps[row.id] is Step.SEND for row in locked)
+    return sum(actions[row.id] is Step.SEND for row in locked)
 
 
 def _correct_times(connection: Connection) -> None:
-    if ahead := connection.execute(_AHEAD_OF_CLOCK, {"pause": PAUSE}).all():
+    """Repair subscription times after the system clock was set back."""
+    if ahead := connection.execute(_LOCK_AHEAD_OF_CLOCK, {"pause": PAUSE}).all():
         connection.execute(_CORRECT_TIMES)
     for row in ahead:
         if row.is_planned_too_late:
-            _plan_next(connection, row)
+            _schedule_next(connection, row)
 
 
-def _lock(connection: Connection, candidates: Sequence[Candidate]) -> Sequence[Row[Any]]:
-    values = {"versions": [one.version for one in candidates], "count": MAX_PER_ROUND}
-    return connection.execute(_LOCK_UNCHANGED, values).all() if candidates else ()
+def _lock_unchanged(connection: Connection, candidates: Sequence[Candidate]) -> Sequence[Row[Any]]:
+    parameters = {"versions": [sub.version for sub in candidates], "count": MAX_PER_ROUND}
+    return connection.execute(_LOCK_UNCHANGED, parameters).all() if candidates else ()
 
 
 def _skip_quiet_days(connection: Connection, quiet: Sequence[Candidate]) -> None:
+    """Mark subscriptions without news as reported up to now; `is_quiet` explains why."""
     if quiet:
-        values = {"versions": [one.version for one in quiet], "count": MAX_PER_ROUND}
-        connection.execute(_SKIP_QUIET_DAYS, {**values, "position": quiet[0].last_position})
+        parameters = {"versions": [sub.version for sub in quiet], "count": MAX_PER_ROUND}
+        connection.execute(_SKIP_QUIET_DAYS, {**parameters, "position": quiet[0].last_position})
 
 
-def _plan_next(connection: Connection, row: Row[Any]) -> None:
-    following = next_time(
+def _schedule_next(connection: Connection, row: Row[Any]) -> None:
+    next_at = next_time(
         Rhythm(row.rhythm), row.now, weekday=row.weekday, hour=row.hour, time_zone=row.time_zone
     )
-    connection.execute(_MOVE_ON, {"id": row.id, "next": following})
+    connection.execute(_SET_NEXT_TIME, {"id": row.id, "next": next_at})
 
 
 def put_message(
     connection: Connection, subscription: int, user: int, *, is_test: bool = False
 ) -> int:
-    """Queue one message; return its job. A test is sent before what nobody waits for."""
+    """Queue a notification job and return its ID. A test has priority, as its user is waiting."""
     job = NewJob(
         MESSAGE,
         {"subscription": subscription, "test": is_test},

@@ -1,4 +1,9 @@
-"""Read the facts by which `due_rule` decides. Columns have the names and order of its fields."""
+"""Read the facts from which `due_rule` decides whether a subscription's notification is due.
+
+Result columns match the fields of `Candidate` and `News`, in order, and are documented there. In
+the SQL, "told" means already reported to the subscriber, and a `position` is an event's serial
+number. The `rhythm` is 'daily', 'weekly' or 'at once' (after each update of a domain's ads).
+"""
 
 from collections.abc import Mapping, Sequence
 
@@ -7,9 +12,11 @@ from sqlalchemy import Connection, text
 from ppcfetch.reporting.messages.due_rule import QUIET_AFTER, Candidate, News
 from ppcfetch.tracking.scope import alerts_of, entry_of, followed_by, listed_for
 
-# While wordings from before an upgrade are stored, each with an earlier position, there are none.
-# A disabled account is sent nothing, but its quiet days are skipped.
-_CANDIDATES = text(f"""
+# One row per subscription that has reached `next_at` and has no notification job in progress.
+# Disabled users are sent nothing; they are included only so that days without news are skipped.
+# The result is empty while ad texts queued before an upgrade are still being stored, because their
+# events get earlier positions.
+_SELECT_CANDIDATES = text(f"""
 SELECT sub.id, sub.id || '/' || sub.xmin AS version, now, (SELECT last_position()), rhythm, next_at,
     told_until, sent_at, waiting_since, disabled_at IS NOT NULL AS is_disabled,
     rhythm = 'at once' AND EXISTS (
@@ -31,9 +38,14 @@ WHERE next_at <= now
     AND NOT EXISTS (SELECT FROM wording_queue WHERE retry_at IS NULL AND is_inherited)
 """)  # noqa: S608 -- our own text
 
-# Without OFFSET 0, all domains may be scanned for each subscription. An alert that is new to a
-# subscription is told from its start. An upgrade of rules that fails holds nothing for over a day.
-_NEWS = text(f"""
+# One row per subscription, aggregated over these flags of its domains:
+# - `is_untold`: something has happened that an 'at once' subscription has not yet reported.
+# - `is_being_read`: the domain's ads are still being downloaded or analysed.
+# - `is_busy`: an update is in progress, for which a daily or weekly notification may wait.
+# A brand alert that is new to a subscription is reported from position 0. A failing upgrade of the
+# phrase rules delays notifications by at most a day. OFFSET 0 stops the planner from scanning all
+# domains for each subscription.
+_SELECT_FACTS = text(f"""
 SELECT sub.id, count(domain) > 0 AS has_domains,
     count(*) FILTER (WHERE is_untold) > 0 AS has_untold,
     count(*) FILTER (WHERE is_untold AND is_being_read) > 0 AS is_being_read,
@@ -102,10 +114,12 @@ WHERE sub.id = ANY(:ids) GROUP BY sub.id
 
 def read_candidates(connection: Connection) -> Sequence[Candidate]:
     """Return the subscriptions that may be due. They are not locked."""
-    return [Candidate(*row) for row in connection.execute(_CANDIDATES, {"quiet": QUIET_AFTER})]
+    return [
+        Candidate(*row) for row in connection.execute(_SELECT_CANDIDATES, {"quiet": QUIET_AFTER})
+    ]
 
 
 def read_news(connection: Connection, ids: Sequence[int]) -> Mapping[int, News]:
-    """Return the news of subscriptions by ID, as far as it matters to the rhythm of each."""
-    rows = connection.execute(_NEWS, {"ids": ids}).all() if ids else ()
+    """Return the facts by subscription ID. Facts irrelevant to its rhythm stay false or None."""
+    rows = connection.execute(_SELECT_FACTS, {"ids": ids}).all() if ids else ()
     return {row.id: News(*row[1:]) for row in rows}

@@ -1,4 +1,9 @@
-"""When a notification is due. The rule needs no database: `due_facts` reads what it asks about."""
+"""Decide whether to send a subscription's notification now. Pure functions, called by `due`.
+
+A subscription's *rhythm* is daily, weekly, or "at once": soon after a *check* (an update of a
+domain's ads) finds news. The ads' text is *read* after the check, so a short wait often gives a
+better notification. `due_facts` loads the inputs from the database.
+"""
 
 from datetime import datetime, timedelta
 from enum import Enum, auto
@@ -7,52 +12,54 @@ from typing import NamedTuple
 from ppcfetch.reporting.messages.rhythm import PAUSE, Rhythm
 
 MAX_WAIT = timedelta(hours=1)
-"""How long a daily or weekly notification waits for checks that are under way."""
+"""How long a daily or weekly notification waits for checks in progress."""
 REMIND_EVERY = timedelta(days=1)
-"""While checks have stopped, those who are notified after each check are told so this often."""
+"""How often "at once" subscribers are reminded that checks have stopped."""
 QUIET_AFTER = timedelta(days=1)
 
 
 class Candidate(NamedTuple):
-    """A subscription whose time has come, and that has no message under way."""
+    """A subscription that has reached `next_at` and has no notification job in progress."""
 
     id: int
     version: str
+    """The row's version, to detect concurrent changes."""
     now: datetime
     last_position: int
-    """Of all events, before any `News` was read."""
+    """The serial number of the site's newest event, taken before `News` was loaded."""
     rhythm: str
     next_at: datetime
     told_until: datetime
+    """The time up to which news has been reported."""
     sent_at: datetime | None = None
     waiting_since: datetime | None = None
     is_disabled: bool = False
     has_notices: bool = False
-    """Whether there is something to say about its watches, such as that one has stopped."""
+    """Whether a watch has an unreported change of status, such as that its checks have stopped."""
 
 
 class News(NamedTuple):
-    """How the domains and brand alerts of a subscription stand."""
+    """The state of a subscription's domains and brand alerts."""
 
     has_domains: bool = False
     has_untold: bool = False
-    """Whether something has happened to a domain. Not all of that need be worth telling."""
+    """Whether any domain has unreported changes, even if they prove too minor to send."""
     is_being_read: bool = False
-    """Whether ads of such a domain are still being read."""
+    """Whether the ads of a changed domain are still being read."""
     first_check_at: datetime | None = None
-    """Of the latest checks of such domains, the earliest."""
+    """The earliest of the changed domains' latest check times."""
     last_check_at: datetime | None = None
     has_findings: bool = False
     has_checks: bool = False
-    """Whether a domain is being checked, or being read after a check that was waited for."""
+    """Whether a domain is being checked, or is being read after a check later than `next_at`."""
     has_missed_checks: bool = False
-    """Whether such a domain would be called unchecked."""
+    """Whether sending now would report a domain as unchecked although its check is in progress."""
     awaits_new_rules: bool = False
-    """Whether an untold move may not hold under the rules to which its domain is being upgraded."""
+    """Whether an ongoing upgrade of the detection rules may invalidate an unreported change."""
 
     @property
     def is_owed(self) -> bool:
-        """Whether a notification at once has anything to look at."""
+        """Whether an "at once" subscription has unreported changes or brand alert findings."""
         return self.has_untold or self.has_findings
 
 
@@ -65,50 +72,50 @@ class Step(Enum):
 
 
 def decide(one: Candidate, news: News, *, has_stopped: bool) -> Step:
-    """Return what to do about a candidate. `has_stopped` says that no checks can be made."""
+    """Return the action for the candidate `one`. `has_stopped` means that no checks can run."""
     if one.is_disabled or news.awaits_new_rules:
         return Step.NOTHING
     if one.rhythm != Rhythm.AT_ONCE:
-        return _wait_for_checks(one, news)
+        return _decide_digest(one, news)
     was_reminded = one.sent_at is not None and one.sent_at > one.now - REMIND_EVERY
     needs_reminder = has_stopped and news.has_domains and not was_reminded
     is_due = one.has_notices or needs_reminder or _is_ready(news, one.now)
     return Step.SEND if is_due else Step.NOTHING
 
 
-def _is_ready(news: News, now: datetime) -> bool:
-    """Return whether there is news to tell at once.
+def _is_ready(facts: News, now: datetime) -> bool:
+    """Return whether an "at once" subscription has news that should be sent now.
 
-    That is best when the new ads can be quoted, but people do not wait long: wordings that are read
-    later are told later. A check in the future means that the clock was set back.
+    Wait until the new ads are read and can be quoted, but at most `PAUSE`; text that is read later
+    is reported later. A check time in the future (the clock was set back) also ends the wait.
     """
-    if not news.is_being_read:
-        return news.is_owed
-    checks = filter(None, (news.first_check_at, news.last_check_at))
-    return any(not now - PAUSE <= checked_at <= now for checked_at in checks)
+    if not facts.is_being_read:
+        return facts.is_owed
+    check_times = filter(None, (facts.first_check_at, facts.last_check_at))
+    return any(not now - PAUSE <= checked_at <= now for checked_at in check_times)
 
 
-def _wait_for_checks(one: Candidate, news: News) -> Step:
-    """Return the step of a daily or weekly notification.
+def _decide_digest(candidate: Candidate, facts: News) -> Step:
+    """Decide whether a daily or weekly notification is sent now or waits for running checks.
 
-    Where many domains are followed, some check is always under way. It is worth waiting for if the
-    domain would be called unchecked, or if the workers have just come back and are catching up.
+    With many domains, some check is always running. So wait only if a domain would be reported as
+    unchecked, or if the notification is late, which means that workers are catching up.
     """
-    since = one.waiting_since
-    if since and not one.next_at <= since <= one.now:
-        since = None  # That wait was for another notification.
-    is_late = (since or one.now) > one.next_at + PAUSE
-    if not (news.has_checks if is_late else news.has_missed_checks):
+    since = candidate.waiting_since
+    if since and not candidate.next_at <= since <= candidate.now:
+        since = None  # Left over from another notification.
+    is_late = (since or candidate.now) > candidate.next_at + PAUSE
+    if not (facts.has_checks if is_late else facts.has_missed_checks):
         return Step.SEND
     if since is None:
         return Step.BEGIN_WAITING
-    return Step.SEND if one.now - since >= MAX_WAIT else Step.NOTHING
+    return Step.SEND if candidate.now - since >= MAX_WAIT else Step.NOTHING
 
 
 def is_quiet(one: Candidate, news: News) -> bool:
-    """Return whether a candidate counts as told up to now, although it is sent no news.
+    """Return whether to advance an idle candidate's `told_until` without sending any news.
 
-    Otherwise a domain that is added after quiet months would bring the news of all those months.
+    Otherwise, a domain added after months without news would bring the news of all those months.
     """
     is_old = one.now - one.told_until > QUIET_AFTER
     return one.rhythm == Rhythm.AT_ONCE and is_old and not news.is_owed

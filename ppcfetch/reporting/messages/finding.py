@@ -1,7 +1,12 @@
-"""Select the events that a subscription has not been told, and make a notice of them.
+"""Collect a subscription's unreported news, and build the content of its next notification.
 
-A notification after a check waits up to ten minutes, so that it can quote new ads. A wording that
-is read later comes in the next one.
+`delivery` calls `prepare_and_hold`. News consists of *events*, which *checks* (updates of a
+domain's ads) produce. Each event has a *position*, a serial number, and the subscription's
+`told_position` is the last position reported. Ad text that is read too late for this notification
+(`due_rule` waits up to ten minutes) is reported in the next.
+
+When a domain is new to a subscription, its existing third-party advertisers are introduced once;
+other modules call these advertisers "standing".
 """
 
 from collections import defaultdict
@@ -69,9 +74,10 @@ from ppcfetch.verdicts.names import Likeness
 from ppcfetch.words import _, plain, plural
 
 TESTED = timedelta(days=7)
-"""A test message tells the news of this time."""
+"""How far back a test notification looks."""
 
-# On a site without OCR, pictures stay unread. On one without previews, all ads do.
+# The domains with ads whose text is not read yet. Without OCR, pictures stay unread permanently;
+# with previews turned off, all ads do.
 _UNREAD = """
 SELECT domain FROM preview_backlog WHERE ads > 0
 UNION SELECT domain FROM wording_queue
@@ -86,9 +92,11 @@ WHERE is_partly_read OR EXISTS (
 )
 """
 
-# Domains that were checked and have no news are only counted, so that they cost next to nothing.
-# An agreed first check is not tried again, so its failure is told with the new question instead.
-_DOMAINS = text(f"""
+# One row: counts of the subscription's domains, and arrays of those that are newly added, possibly
+# failing (`doubtful`), unchecked, unread or have events. Others are only counted, which is cheap.
+# A first check whose cost the user agreed to is not retried, so it is not `doubtful`: its failure
+# is reported with the new request for agreement.
+_SELECT_DOMAIN_SUMMARY = text(f"""
 WITH followed AS MATERIALIZED (
     SELECT wanted.domain, coalesce(checked_at, partly_read_at) AS checked_at,
         checked_at IS NULL AS is_partly_read,
@@ -116,12 +124,13 @@ SELECT count(*) AS total, count(*) FILTER (WHERE NOT {is_domain_sql("domain")}) 
 FROM followed
 """)  # noqa: S608 -- our own text
 
-_SKIPPED = text("""
+# The domains that an upgrade added to the subscription. Their earlier events are not sent.
+_SELECT_SKIPPED = text("""
 SELECT unnest(skipped_domains) AS domain, skipped_until FROM subscriptions
 WHERE id = :id AND told_until < skipped_until AND (chosen_at > skipped_until) IS NOT true
 """)
 
-_ALERTS = text(f"""
+_SELECT_ALERTS = text(f"""
 SELECT own.id, own.told_position, domain, {IS_FULL} AS is_full
 FROM subscriptions CROSS JOIN LATERAL ({ALERTS}) own JOIN brand_alerts ON brand_alerts.id = own.id
 WHERE subscriptions.id = :id ORDER BY own.id
@@ -129,7 +138,7 @@ WHERE subscriptions.id = :id ORDER BY own.id
 
 
 class Prepared(NamedTuple):
-    """What a subscription is to be sent, None for nothing, and how far it is told by that."""
+    """The notice to send (None for nothing), and the time and position up to which it reports."""
 
     notice: Notice | None
     now: datetime
@@ -144,21 +153,21 @@ def prepare(database: Engine, subscription: Subscription, *, is_test: bool) -> P
 def prepare_and_hold(
     database: Engine, subscription: Subscription, *, is_test: bool
 ) -> tuple[Prepared, Sequence[int]]:
-    """Return a subscription's next notification, and the IDs of the events that are held back."""
+    """Return a subscription's next notification, and the IDs of events deferred to a later one."""
     with snapshot(database) as connection:
         draft = _Draft(connection, subscription, is_test=is_test)
         return Prepared(draft.notice(), draft.now, draft.position), draft.held_back()
 
 
-def _looks_own(payer: Payer) -> bool:
-    """Return whether an unreviewed account has the domain's name and has long had most ads."""
-    record = payer.account.record
+def _looks_like_owner(advertiser: Payer) -> bool:
+    """Return whether an unreviewed advertiser is named like the domain and long ran most ads."""
+    record = advertiser.account.record
     is_main = record.has_most_ads and record.is_established and not record.is_newcomer
-    return payer.verdict is None and is_main and record.likeness >= Likeness.BEGINS
+    return advertiser.verdict is None and is_main and record.likeness >= Likeness.BEGINS
 
 
 class _Draft:
-    """Reads all that one notification needs from one snapshot."""
+    """Builds one notification from a single database snapshot."""
 
     def __init__(
         self, connection: Connection, subscription: Subscription, *, is_test: bool
@@ -169,99 +178,113 @@ class _Draft:
         self._since = self.now - TESTED if is_test else subscription.told_until
         after = 0 if is_test else subscription.told_position
         self._span = Span(known_after=self._since) if is_test else Span(after=after)
-        values = {"id": subscription.id, "since": self._since, "after": after, "is_test": is_test}
-        self._domains = connection.execute(_DOMAINS, {**values, "user": self._viewer}).one()
-        self._alerts = connection.execute(_ALERTS, values).all()
-        rows = () if is_test else connection.execute(_SKIPPED, values)
+        params = {"id": subscription.id, "since": self._since, "after": after, "is_test": is_test}
+        self._domains = connection.execute(
+            _SELECT_DOMAIN_SUMMARY, {**params, "user": self._viewer}
+        ).one()
+        self._alerts = connection.execute(_SELECT_ALERTS, params).all()
+        rows = () if is_test else connection.execute(_SELECT_SKIPPED, params)
         self._skipped: Mapping[str, datetime] = {row.domain: row.skipped_until for row in rows}
-        self._held = [] if is_test else read_held_events(connection, subscription.id, self._viewer)
+        self._deferred = (
+            [] if is_test else read_held_events(connection, subscription.id, self._viewer)
+        )
         self._news = self._read_news()
-        self._events = [*self._news.stored, *self._held]
+        self._events = [*self._news.stored, *self._deferred]
         self._watches = read_watch_notes(connection, subscription.id, self._viewer)
 
     def _read_news(self) -> RankedNews:
-        """Return the news to tell, without the backlog of domains that an upgrade has added."""
+        """Return the unreported news, without the backlog of domains added by an upgrade."""
         connection, viewer, span = self._connection, self._viewer, self._span
         spans = {
-            one.id: Span(after=None if self._is_test else one.told_position) for one in self._alerts
+            alert.id: Span(after=None if self._is_test else alert.told_position)
+            for alert in self._alerts
         }
-        beside = [
-            *self._held,
+        extra_events = [
+            *self._deferred,
             *read_alert_events(connection, spans),
             *read_mention_events(connection, viewer, span, self._subscription.choice.list_id),
         ]
-        wanted = AllEvents(self._domains.eventful, span, skipped_until=self._skipped)
-        return read_ranked_news(connection, wanted, viewer, beside=beside, adapt=self._adapt)
+        query = AllEvents(self._domains.eventful, span, skipped_until=self._skipped)
+        return read_ranked_news(connection, query, viewer, beside=extra_events, adapt=self._adapt)
 
     def _adapt(self, events: Sequence[Event]) -> Sequence[Event]:
-        """Return the events with roles. A program also gets those that an earlier stop explains."""
-        if self._is_for_program:
-            told = {one.domain for one in events if one.kind in REPORTED and not one.is_explained}
+        """Add client and rival roles. JSON webhooks also get events that a past stop implies."""
+        if self._is_json_webhook:
+            with_news = {
+                event.domain
+                for event in events
+                if event.kind in REPORTED and not event.is_explained
+            }
             events = [
-                one if one.domain in told else replace(one, is_explained=False) for one in events
+                event if event.domain in with_news else replace(event, is_explained=False)
+                for event in events
             ]
         return with_roles(self._connection, self._viewer, events)
 
     def held_back(self) -> Sequence[int]:
-        """Return the IDs of the events that wait for a later notification. No program waits."""
-        if self._is_for_program:
+        """Return the IDs of the events to defer. Nothing is deferred for a JSON webhook."""
+        if self._is_json_webhook:
             return ()
-        untold = [one for one in self._events if one.id not in self._told_ids]
-        return [*select_held_events(self._connection, untold, self._viewer), *self._held_arrivals]
+        unreported = [event for event in self._events if event.id not in self._reported_ids]
+        return [
+            *select_held_events(self._connection, unreported, self._viewer),
+            *self._deferred_arrivals,
+        ]
 
     @cached_property
-    def _held_arrivals(self) -> Sequence[int]:
-        is_immediate = self._is_for_program or self._is_test
+    def _deferred_arrivals(self) -> Sequence[int]:
+        """The IDs of "new advertiser" events that wait until a launch of ads is confirmed."""
+        is_immediate = self._is_json_webhook or self._is_test
         return () if is_immediate else select_held_arrivals(self._connection, self._news.rows)
 
     @cached_property
-    def _told_ids(self) -> Collection[int]:
+    def _reported_ids(self) -> Collection[int]:
         rows = (row for item in self._items for row in (item.event, *item.event.under))
-        return {one.id for row in rows for one in row.members if not one.is_single_day}
+        return {event.id for row in rows for event in row.members if not event.is_single_day}
 
     def notice(self) -> Notice | None:
-        """Return the notification, or None if none is wanted."""
-        items, chosen = self._items, self._subscription.choice
+        """Return the notification's content, or None if there is no reason to send anything."""
+        items, options = self._items, self._subscription.choice
         coverage = self._coverage()
-        is_wanted = chosen.even_if_nothing and (coverage.followed or self._alerts)
-        of_site = self._stoppages()
-        stoppages = [*of_site, *self._watches.sentences]
-        is_due = self._has_news or is_wanted or self._is_test
-        if not (is_due or coverage.newly_failing or stoppages):
+        always_send = options.even_if_nothing and (coverage.followed or self._alerts)
+        outages = self._describe_outages()
+        problems = [*outages, *self._watches.sentences]
+        is_due = self._has_news or always_send or self._is_test
+        if not (is_due or coverage.newly_failing or problems):
             return None
-        is_quiet = not (self._has_news or coverage.newly_failing or stoppages)
+        is_quiet = not (self._has_news or coverage.newly_failing or problems)
         if items and (self._has_news or is_quiet):
-            notice = self._laid_out(coverage)
-        elif stoppages:
-            subject = _("Something has stopped working") if of_site else self._watches.subject
-            has_failed = bool(of_site) or self._watches.is_warning
-            notice = Notice(subject, stoppages[0], is_warning=has_failed)
-            notice, stoppages = replace(notice, notes=coverage.notes()), stoppages[1:]
+            notice = self._lay_out_news(coverage)
+        elif problems:
+            subject = _("Something has stopped working") if outages else self._watches.subject
+            has_failed = bool(outages) or self._watches.is_warning
+            notice = Notice(subject, problems[0], is_warning=has_failed)
+            notice, problems = replace(notice, notes=coverage.notes()), problems[1:]
         elif self._alerts and not coverage.followed:
             nothing = _("Your brand alerts have found nothing new")
             notice = Notice(nothing, f"{nothing}.")
         else:
             notice = coverage.notice()
         today = archive_day(self.now)
-        full = _("The alert for {} is full. Choose less common words.")
-        notes = (full.format(one.domain) for one in self._alerts if one.is_full)
+        alert_full = _("The alert for {} is full. Choose less common words.")
+        notes = (alert_full.format(alert.domain) for alert in self._alerts if alert.is_full)
         notice = replace(
-            self._with_data(notice, coverage),
-            notes=(*stoppages, *notice.notes, *notes),
-            reason=self._reason(),
-            path=f"/watch?{self._query}",
+            self._with_webhook_data(notice, coverage),
+            notes=(*problems, *notice.notes, *notes),
+            reason=self._describe_reason(),
+            path=f"/watch?{self._query_string}",
             position=self.position,
             watch_position=self._watches.position,
         )
-        is_weekly = self._subscription.channel is Channel.MAIL and chosen.rhythm is Rhythm.WEEKLY
+        is_weekly = self._subscription.channel is Channel.MAIL and options.rhythm is Rhythm.WEEKLY
         if (country := read_only_country(self._connection)) or is_weekly:
             notice = replace(notice, reason=f"{country_note(country)} {notice.reason}")
         if is_weekly:
             notice = with_running_ads(self._connection, notice, self._subscription.id, today)
         return notice if notice.list_name else self._with_list_name(notice)
 
-    def _stoppages(self) -> Sequence[str]:
-        """Return what has stopped. Without news, that is worth one notification a day."""
+    def _describe_outages(self) -> Sequence[str]:
+        """Describe what has stopped working. Without news, this is reported at most once a day."""
         subscription = self._subscription
         is_at_once, sent_at = subscription.choice.rhythm is Rhythm.AT_ONCE, subscription.sent_at
         is_too_soon = is_at_once and sent_at is not None and self.now - sent_at < REMIND_EVERY
@@ -272,76 +295,87 @@ class _Draft:
 
     @cached_property
     def _items(self) -> Sequence[Item]:
-        """All that there is to tell, ranked. Advertisers that are only introduced are no news."""
+        """Everything to report: ranked news, then introductions. Items that share a row go last."""
         news = [
-            replace(row, is_known=True, parts=()) if row.id in self._held_arrivals else row
+            replace(row, is_known=True, parts=()) if row.id in self._deferred_arrivals else row
             for row in self._news.rows
         ]
-        named = {(one.domain, one.advertiser_id) for one in news if is_update(one) and not one.act}
-        standing = rank(
-            standing_event(domain, payer, self.now)
-            for domain, payers in self._standing.items()
-            for payer in payers
-            if (domain, payer.advertiser_id) not in named
-            if self._is_for_program or not _looks_own(payer)
+        in_news = {
+            (event.domain, event.advertiser_id)
+            for event in news
+            if is_update(event) and not event.act
+        }
+        introductions = rank(
+            standing_event(domain, advertiser, self.now)
+            for domain, payers in self._introduced.items()
+            for advertiser in payers
+            if (domain, advertiser.advertiser_id) not in in_news
+            if self._is_json_webhook or not _looks_like_owner(advertiser)
         )
-        # The largest of them is often an agency of many years. The latest is likelier a stranger.
-        standing.sort(key=lambda one: (not is_warning(one), -one.day.toordinal()))
-        lists = self._list_names({one.domain.name for one in (*news, *standing)})
+        # Newest first: the largest advertiser is often a long-standing agency, not an outsider.
+        introductions.sort(key=lambda event: (not is_warning(event), -event.day.toordinal()))
+        lists = self._list_names({event.domain.name for event in (*news, *introductions)})
         items = [
-            Item(event, lists.get(event.domain.name, ""), is_standing=events is standing)
-            for events in (news, standing)
+            Item(event, lists.get(event.domain.name, ""), is_standing=events is introductions)
+            for events in (news, introductions)
             for event in events
         ]
         return sorted(items, key=lambda item: bool(item.shared_label))
 
     @property
-    def _is_for_program(self) -> bool:
+    def _is_json_webhook(self) -> bool:
+        """Whether the receiver is a program that takes structured data, not a mailbox or chat."""
         hook = self._subscription
         return hook.channel is Channel.WEBHOOK and service_of(hook.address) is Service.OTHER
 
     @cached_property
     def _has_news(self) -> bool:
-        """Whether the items are worth a notification. New ads alone are worth no digest."""
+        """Whether the items justify sending. New ads alone justify no daily or weekly digest."""
         is_at_once = self._subscription.choice.rhythm is Rhythm.AT_ONCE
         return any(
-            self._is_for_program or is_update(one.event) or (is_at_once and is_routine(one.event))
-            for one in self._items
+            self._is_json_webhook
+            or is_update(item.event)
+            or (is_at_once and is_routine(item.event))
+            for item in self._items
         )
 
     @cached_property
-    def _standing(self) -> Mapping[DomainName, Sequence[Payer]]:
-        """The strangers of each domain that the subscription hears of for the first time."""
+    def _introduced(self) -> Mapping[DomainName, Sequence[Payer]]:
+        """The existing third-party advertisers of each domain that is new to the subscription."""
         connection, began = self._connection, self._news.began
         added = (name for name in self._domains.added if name not in self._skipped)
-        untold = {
+        new_domains = {
             *map(DomainName, added),
             *(event.domain for event in began),
             *self._watches.partly_read,
         }
-        if not untold:
+        if not new_domains:
             return {}
-        rivals, standing = read_rivals(connection, self._viewer, [*untold]), defaultdict(list)
-        for domain, payer in read_strangers(connection, [*untold], self._viewer):
-            if payer.verdict or domain not in rivals:  # Nobody reviews a rival's advertisers.
-                standing[domain].append(payer)
-        return dict(standing)
+        rivals, by_domain = read_rivals(connection, self._viewer, [*new_domains]), defaultdict(list)
+        for domain, advertiser in read_strangers(connection, [*new_domains], self._viewer):
+            if advertiser.verdict or domain not in rivals:  # Nobody reviews a rival's advertisers.
+                by_domain[domain].append(advertiser)
+        return dict(by_domain)
 
     @cached_property
     def _failing(self) -> Mapping[DomainName, datetime]:
-        doubtful = list(map(DomainName, self._domains.doubtful))
-        statuses = read_domain_statuses(self._connection, doubtful, self._since)
-        return {one.domain: one.failing_since for one in statuses if one.failing_since}
+        maybe_failing = list(map(DomainName, self._domains.doubtful))
+        statuses = read_domain_statuses(self._connection, maybe_failing, self._since)
+        return {status.domain: status.failing_since for status in statuses if status.failing_since}
 
     @property
-    def _query(self) -> str:
-        """What selects the same events in the inbox and the API."""
-        late = (one.position - 1 for one in self._held if one.position and one.id in self._told_ids)
-        span = {"after": min(late, default=self._span.after), "until": self.position}
-        values: dict[str, object] = {"since": self._since.date()} if self._is_test else {**span}
+    def _query_string(self) -> str:
+        """The URL query that selects the same events in the inbox and the API."""
+        deferred_starts = (
+            event.position - 1
+            for event in self._deferred
+            if event.position and event.id in self._reported_ids
+        )
+        span = {"after": min(deferred_starts, default=self._span.after), "until": self.position}
+        params: dict[str, object] = {"since": self._since.date()} if self._is_test else {**span}
         if list_id := self._subscription.choice.list_id:
-            values["list"] = list_id
-        return urlencode(values)
+            params["list"] = list_id
+        return urlencode(params)
 
     def _list_names(self, domains: set[str]) -> Mapping[str, str]:
         if self._subscription.list_name or not domains:
@@ -349,7 +383,8 @@ class _Draft:
         lists = read_lists_of(self._connection, self._viewer, domains)
         return {domain: plain(name) for domain, (_id, name) in lists.items()}
 
-    def _laid_out(self, coverage: Coverage) -> Notice:
+    def _lay_out_news(self, coverage: Coverage) -> Notice:
+        """Return a notice with the items that fit, and notes that count the omitted items."""
         chosen = choose(self._items)
         [events] = self._news.detailed([item.event for item in chosen])
         rivals = read_rivals(self._connection, self._viewer, [event.domain for event in events])
@@ -357,30 +392,33 @@ class _Draft:
             worded(replace(item, event=event, is_rival=event.domain in rivals), self.now)
             for item, event in zip(chosen, events, strict=True)
         ]
-        told = set(map(id, chosen))
-        rest = [item for item in self._items if id(item) not in told]
-        left_out = sum(is_update(item.event) and not item.is_standing for item in rest)
-        is_digest = not (self._is_for_program or self._subscription.choice.rhythm is Rhythm.AT_ONCE)
-        notice = lay_out(shown, left_out, is_digest=is_digest)
+        shown_ids = set(map(id, chosen))
+        omitted = [item for item in self._items if id(item) not in shown_ids]
+        omitted_updates = sum(is_update(item.event) and not item.is_standing for item in omitted)
+        is_digest = not (
+            self._is_json_webhook or self._subscription.choice.rhythm is Rhythm.AT_ONCE
+        )
+        notice = lay_out(shown, omitted_updates, is_digest=is_digest)
         if coverage.followed and not has_lead(shown, is_digest=is_digest):
             lead = coverage.notice().lead if coverage.has_checks else notice.lead
             notice = replace(notice, subject=coverage.neutral_subject, lead=lead)
-        if warnings := sum(is_warning(one.event) and not one.is_standing for one in rest):
-            among = plural(warnings, ", with {} warning", ", with {} warnings")
-            notice = replace(notice, more=notice.more + among)
+        if warnings := sum(is_warning(item.event) and not item.is_standing for item in omitted):
+            suffix = plural(warnings, ", with {} warning", ", with {} warnings")
+            notice = replace(notice, more=notice.more + suffix)
         has_updates = any(map(is_update, events))
-        lesser = [one.event for one in rest if not (has_updates and is_routine(one.event))]
-        notes = (*notice.notes, *describe_left_out(rest), describe_lesser(lesser))
+        to_count = [item.event for item in omitted if not (has_updates and is_routine(item.event))]
+        notes = (*notice.notes, *describe_left_out(omitted), describe_lesser(to_count))
         return replace(notice, notes=(*filter(None, notes), *coverage.notes()))
 
     def _coverage(self) -> Coverage:
+        """Summarise which domains were checked since the previous notification."""
         domains, zone = self._domains, self._subscription.time_zone
-        named = {*self._told_domains, *self._failing, *self._watches.late}
-        unchecked = set(map(DomainName, domains.unchecked)) - named
-        unread = set(map(DomainName, domains.unread)) - named
+        mentioned = {*self._reported_domains, *self._failing, *self._watches.late}
+        unchecked = set(map(DomainName, domains.unchecked)) - mentioned
+        unread = set(map(DomainName, domains.unread)) - mentioned
         titles = read_titles(self._connection, unchecked.union(unread, self._failing))
-        others = named | unchecked | unread
-        advertisers = domains.advertisers - sum(1 for one in others if one.advertiser_id)
+        not_quiet = mentioned | unchecked | unread
+        advertisers = domains.advertisers - sum(1 for target in not_quiet if target.advertiser_id)
         coverage = Coverage(
             self._since,
             self.now,
@@ -392,39 +430,39 @@ class _Draft:
         if self._subscription.choice.rhythm is Rhythm.AT_ONCE and (
             self._items or self._watches.sentences
         ):
-            return coverage  # It is about the latest checks, not about a period.
+            return coverage  # This notification covers the latest checks, not a period.
         last_checks = dict(zip(domains.unchecked, domains.last_checks, strict=True))
-        told = set(self._told_domains).difference(self._failing)
+        with_news = set(self._reported_domains).difference(self._failing)
         return replace(
             coverage,
             last_checks={titles[domain]: last_checks[domain.name] for domain in unchecked},
-            quiet_domains=domains.total - len(others) - advertisers,
+            quiet_domains=domains.total - len(not_quiet) - advertisers,
             quiet_advertisers=advertisers,
             unchecked=sorted(titles[domain] for domain in unchecked),
             unread=sorted(titles[domain] for domain in unread),
-            checked_with_news=sum(domain.name not in last_checks for domain in told),
+            checked_with_news=sum(domain.name not in last_checks for domain in with_news),
             rhythm=Rhythm.WEEKLY if self._is_test else self._subscription.choice.rhythm,
         )
 
     @cached_property
-    def _told_domains(self) -> Sequence[DomainName]:
-        """The domains with something to tell besides brand findings, the worst first."""
+    def _reported_domains(self) -> Sequence[DomainName]:
+        """The domains with something to report besides brand findings, the most important first."""
         ranked = (item.event.domain for item in self._items if item.event.kind is not Kind.BRAND)
-        return list(dict.fromkeys([*ranked, *self._standing]))
+        return list(dict.fromkeys([*ranked, *self._introduced]))
 
-    def _with_data(self, notice: Notice, coverage: Coverage) -> Notice:
-        """Add what programs get. What does not fit is counted."""
-        failed = (one for one, began in self._failing.items() if coverage.is_recent(began))
-        domains = list(dict.fromkeys([*self._told_domains, *failed]))
+    def _with_webhook_data(self, notice: Notice, coverage: Coverage) -> Notice:
+        """Add the structured data for webhooks, with counts of what exceeds the limits."""
+        failed = (domain for domain, began in self._failing.items() if coverage.is_recent(began))
+        domains = list(dict.fromkeys([*self._reported_domains, *failed]))
         findings = [
-            one.finding
+            event.finding
             for item in self._items
-            for one in item.event.members
-            if isinstance(one.finding, BrandNews)
+            for event in item.event.members
+            if isinstance(event.finding, BrandNews)
         ]
         statuses = read_domain_statuses(self._connection, domains[:MAX_DOMAINS], self._since)
         data = read_domains_data(
-            self._connection, statuses, self._events, self._viewer, standing=self._standing
+            self._connection, statuses, self._events, self._viewer, standing=self._introduced
         )
         more = {"domains": len(domains[MAX_DOMAINS:]), "findings": len(findings[MAX_FINDINGS:])}
         list_id, name = self._subscription.choice.list_id, self._subscription.list_name
@@ -432,7 +470,7 @@ class _Draft:
             notice,
             data=data,
             findings=tuple(map(finding_data, findings[:MAX_FINDINGS])),
-            more_data={**more, "api_url": f"/api/v1/news?{self._query}"}
+            more_data={**more, "api_url": f"/api/v1/news?{self._query_string}"}
             if any(more.values())
             else {},
             subscribed_list={"id": list_id, "name": name} if name else {},
@@ -443,18 +481,18 @@ class _Draft:
             return notice
         return replace(notice, subject=f"[{name}] {notice.subject}", list_name=name)
 
-    def _reason(self) -> str:
-        """Return why a person gets the notification."""
+    def _describe_reason(self) -> str:
+        """Return the footer that explains why the user receives the notification."""
         if self._is_test:
             return _("You asked for this test notification. It covers the last seven days.")
         count, advertisers = self._domains.total, self._domains.advertisers
-        watched = _("you follow {}").format(count_followed(count - advertisers, advertisers))
+        cause = _("you follow {}").format(count_followed(count - advertisers, advertisers))
         if not count:
-            watched = _("you have brand alerts")
+            cause = _("you have brand alerts")
         if name := self._subscription.list_name:
-            watched = _("you chose the list “{}”").format(isolate(plain(name)))
+            cause = _("you chose the list “{}”").format(isolate(plain(name)))
         choice = self._subscription.choice
-        why = _("You get this {} because {}.").format(describe_rhythm(choice), watched)
+        why = _("You get this {} because {}.").format(describe_rhythm(choice), cause)
         return (
             why if choice.even_if_nothing else f"{why} {_('When nothing is new, nothing is sent.')}"
         )

@@ -1,9 +1,14 @@
-"""Moves that a notification holds back, because a launch or a stop will probably tell them.
+"""Defer events that a later notification can probably report better.
 
-A subscription remembers those events, and each later notification looks at them again. So a new
-message is still sent if its ads turn out to be no launch, and an offer's end if other ads begin.
-Words that one ad showed on a single day wait in the same way, and are sent if they are shown again.
-So does a rival's new advertiser whose ads look like a launch, so that one launch heads one e-mail.
+A *move* is a change to a phrase or offer in a domain's ads. An *act* is a change in the number of
+ads, such as a launch or stop, and takes days to confirm. These events are deferred ("held"):
+
+- A move that an act will probably cover. A new phrase is sent after all if its ads prove not to be
+  a launch, and an offer's end if other ads begin.
+- Text that one ad showed on a single day. It is sent if it is shown again.
+- A rival's new advertiser whose ads look like a launch, so that one launch heads only one e-mail.
+
+The subscription stores the events' IDs, and `finding` re-evaluates them for each notification.
 """
 
 from collections.abc import Sequence
@@ -20,8 +25,9 @@ from ppcfetch.tracking.news.reading.selection import Span, read_events, read_eve
 from ppcfetch.tracking.news.rows.act_rows import window_of
 from ppcfetch.tracking.news.rows.ranking import is_update, is_warning
 
-# An offer that is shown again had only paused. Until the newer ads are read, that is not known.
-_HELD = text(f"""
+# One row per deferred event that still applies. An ended offer that is shown again had only paused,
+# and is dropped. `is_unread` means that this is unknown until the newer ads are read.
+_SELECT_DEFERRED = text(f"""
 SELECT events.id, away_since IS NOT NULL AND (
     EXISTS (SELECT FROM offer_queue WHERE domain = events.domain) OR NOT EXISTS (
         SELECT FROM phrase_rules JOIN domain_activity USING (domain)
@@ -39,30 +45,34 @@ WHERE subscriptions.id = :id AND NOT is_withdrawn
     )
 """)  # noqa: S608 -- our own text
 
-_STORE = text("UPDATE subscriptions SET held_events = CAST(:events AS bigint[]) WHERE id = :id")
+_STORE_DEFERRED = text(
+    "UPDATE subscriptions SET held_events = CAST(:events AS bigint[]) WHERE id = :id"
+)
 
 
 def read_held_events(connection: Connection, subscription_id: int, viewer: int) -> list[Event]:
-    """Return the events that a subscription's last notification held back, if they still apply."""
+    """Return the events that the previous notification deferred, if they still apply."""
     is_unread = {
-        row.id: row.is_unread for row in connection.execute(_HELD, {"id": subscription_id})
+        row.id: row.is_unread
+        for row in connection.execute(_SELECT_DEFERRED, {"id": subscription_id})
     }
     events = read_events_by_id(connection, is_unread, viewer) if is_unread else []
     return [
-        replace(one, is_explained=True) if is_unread[one.id] or one.is_single_day else one
-        for one in events
+        # `is_explained` keeps an event that is still uncertain from being reported by itself.
+        replace(event, is_explained=True) if is_unread[event.id] or event.is_single_day else event
+        for event in events
     ]
 
 
 def select_held_events(connection: Connection, events: Sequence[Event], viewer: int) -> list[int]:
-    """Return the IDs of the moves whose launch, stop or second day may still come."""
-    waiting = (one for one in events if _may_be_told_later(one))
-    moves = [one for one in waiting if one.move and not one.move.is_minor]
+    """Return the IDs of the moves to defer, as their launch, stop or second day may still come."""
+    deferrable = (event for event in events if _may_be_reported_later(event))
+    moves = [event for event in deferrable if event.move and not event.move.is_minor]
     if not moves:
         return []
-    domains, kinds = {one.domain for one in moves}, {*ACTS, Kind.TAKEN_DOWN}
+    domains, kinds = {event.domain for event in moves}, {*ACTS, Kind.TAKEN_DOWN}
     acts = read_events(connection, domains, Span(), viewer, kinds=kinds)
-    windows = [(one.domain, window) for one in acts if (window := window_of(one))]
+    windows = [(event.domain, window) for event in acts if (window := window_of(event))]
     return [
         move.id
         for move in moves
@@ -71,26 +81,26 @@ def select_held_events(connection: Connection, events: Sequence[Event], viewer: 
 
 
 def select_held_arrivals(connection: Connection, rows: Sequence[Event]) -> list[int]:
-    """Return the IDs of the rivals' new advertisers whose launch is not established yet."""
-    with_act = {row.domain for row in rows if row.act and row.act.started}
+    """Return the IDs of events about rivals' new advertisers whose launch is not confirmed yet."""
+    launching = {row.domain for row in rows if row.act and row.act.started}
     arrivals = [
         row
         for row in rows
-        if row.kind is Kind.ADVERTISER_ACTIVE and row.is_at_rival and row.domain not in with_act
+        if row.kind is Kind.ADVERTISER_ACTIVE and row.is_at_rival and row.domain not in launching
         if row.ads >= FEW_ADS and is_update(row) and not (is_warning(row) or row.away_since)
     ]
-    counted = read_activity(connection, {row.domain for row in arrivals}) if arrivals else {}
+    activities = read_activity(connection, {row.domain for row in arrivals}) if arrivals else {}
     return [
         row.id
         for row in arrivals
-        if (activity := counted.get(row.domain.name)) and activity.may_be_launching(row.day)
+        if (activity := activities.get(row.domain.name)) and activity.may_be_launching(row.day)
     ]
 
 
-def _may_be_told_later(event: Event) -> bool:
+def _may_be_reported_later(event: Event) -> bool:
     return not event.away_since if event.is_single_day else event.is_explained
 
 
 def store_held_events(connection: Connection, subscription_id: int, ids: Sequence[int]) -> None:
-    """Replace the events that a subscription's next notification has to look at again."""
-    connection.execute(_STORE, {"id": subscription_id, "events": list(ids)})
+    """Replace the subscription's deferred events with `ids`."""
+    connection.execute(_STORE_DEFERRED, {"id": subscription_id, "events": list(ids)})

@@ -1,4 +1,10 @@
-"""Lay out ranked events as a notification: what is shown, the first sentence, and the lists."""
+"""Arrange ranked events as a notification: its subject, opening sentence, links and sections.
+
+`finding` calls `choose`, `worded` and `lay_out`, in that order. The *lead* is the item that the
+notification opens with. An event is an *update* unless it is minor or *routine* (merely new ads).
+It may carry a *move* (a changed phrase or offer), an *act* (a launch, stop or similar change in the
+number of ads) or a *finding* (a use of the user's brand).
+"""
 
 import re
 from collections import Counter
@@ -46,14 +52,14 @@ from ppcfetch.tracking.news.words.sentences import count_rows, describe_row
 from ppcfetch.verdicts import Verdict
 from ppcfetch.words import _, number, plain, plural, shorten, with_one_full_stop
 
-_SUBJECT = 100
-"""The characters of a subject between its list and its count, which are never cut off."""
-_OF_STOP = 140
-"""The same for a stop, whose source and date come last."""
-_BEFORE_AMOUNT = re.compile(r"(“[^\d“”]*?) - [^\d“”]* - (?=[^“”]*\d)")
-"""The first part of a quotation, and the parts between it and the first part with a number."""
-_SUSPECTED = {Verdict.OTHER, None}
-_KEYWORD = re.compile(r"\{keyword:([^{}]*)\}", re.IGNORECASE)
+_MAX_SUBJECT = 100
+"""The length limit of a subject, excluding the list's name and the count of further updates."""
+_MAX_STOP_SUBJECT = 140
+"""A subject about stopped ads may be longer, because its source and date come last."""
+_BEFORE_AMOUNT_PATTERN = re.compile(r"(“[^\d“”]*?) - [^\d“”]* - (?=[^“”]*\d)")
+"""Matches the start of a quotation, to shorten “Tents - Shop Now - $80” to “Tents … $80”."""
+_THIRD_PARTY_VERDICTS = {Verdict.OTHER, None}
+_KEYWORD_PATTERN = re.compile(r"\{keyword:([^{}]*)\}", re.IGNORECASE)
 """Google's placeholder for a search term, with the words that it shows by default."""
 
 
@@ -63,24 +69,25 @@ class Item:
 
     event: Event
     list_name: str = ""
-    """Empty for a domain in none of the person's watched lists."""
+    """Empty for a domain in none of the user's watched lists."""
     is_standing: bool = False
-    """Whether it only introduces an advertiser to a subscription that is new to the domain."""
+    """Whether the item introduces an existing advertiser of a domain new to the subscription."""
     line: Line = Line("")  # noqa: RUF009 - it is frozen
-    """Its words. Only the items that are shown need them."""
+    """The event's text, which `worded` fills in only for the items that are shown."""
     is_rival: bool = False
-    """Whether the person follows the domain only as a rival, and so is asked nothing about it."""
+    """Whether the user follows the domain only as a rival, and so does not review its
+    advertisers."""
 
     @property
     def shared_label(self) -> str:
-        """The row that it shares with others of its list; empty if it has a row of its own."""
+        """The label of the row shared with similar items; empty if the item has its own row."""
         if self.is_standing and not is_warning(self.event):
             return _("Who pays for ads to these sites, for you to review")
         return _("New ads") if is_routine(self.event) else ""
 
 
 def standing_event(domain: DomainName, payer: Payer, now: datetime) -> Event:
-    """Return an advertiser that is active already as if it had just become so."""
+    """Return a synthetic "became active" event that introduces an existing advertiser."""
     return Event(
         Kind.ADVERTISER_ACTIVE,
         domain,
@@ -94,36 +101,36 @@ def standing_event(domain: DomainName, payer: Payer, now: datetime) -> Event:
 
 
 def worded(item: Item, now: datetime) -> Item:
-    """Return an item with its words. Its event must have its details."""
+    """Return the item with its `line` of text filled in. The event's details must be loaded."""
     line = describe_row(item.event, now)
     if item.is_standing and (label := item.shared_label):
-        rest = _(" runs {} for {}, and is not reviewed yet").format(
+        suffix = _(" runs {} for {}, and is not reviewed yet").format(
             count_ads(item.event.ads), isolate(item.event.title)
         )
-        line = replace(line, event="", rest=rest, label=label)
+        line = replace(line, event="", rest=suffix, label=label)
     return replace(item, line=line)
 
 
 def choose(ranked: Iterable[Item]) -> list[Item]:
-    """Return the items that a notification has room for. No domain crowds out the others.
+    """Select the items that fit into a notification, taking only each domain's biggest updates.
 
     Minor changes get no row, and ordinary new ads get one only if there is no update.
     """
     used, chosen, items = Counter[tuple[str, ...]](), [], list(ranked)
-    first, _further = split_biggest(one.event for one in items if not one.is_standing)
-    biggest = set(map(id, _without_side_notes(first)))
-    updates = [one for one in items if one.is_standing or id(one.event) in biggest]
-    for item in updates or (one for one in items if is_routine(one.event)):
+    top_events, _further = split_biggest(item.event for item in items if not item.is_standing)
+    top_ids = set(map(id, _without_lesser_offers(top_events)))
+    updates = [item for item in items if item.is_standing or id(item.event) in top_ids]
+    for item in updates or (item for item in items if is_routine(item.event)):
         limits: dict[tuple[str, ...], int] = {(item.shared_label,): MAX_DOMAINS}
         if item.shared_label:
             limits["shared", item.shared_label, item.list_name] = MAX_NAMES
-        if all(used[key] < most for key, most in limits.items()):
+        if all(used[key] < limit for key, limit in limits.items()):
             used.update(limits.keys())
             chosen.append(item)
     return chosen
 
 
-def _without_side_notes(ranked: Iterable[Event]) -> Iterator[Event]:
+def _without_lesser_offers(ranked: Iterable[Event]) -> Iterator[Event]:
     """Yield the rows, without those that add little to a bigger new offer of the same domain.
 
     A grocer's weekly offer comes with further prices and slogans in single ads, and with older
@@ -140,21 +147,23 @@ def _without_side_notes(ranked: Iterable[Event]) -> Iterator[Event]:
 
 
 def describe_lesser(left_out: Sequence[Event]) -> str:
-    """Return how many minor changes and new ads have no row; nothing if there are none."""
-    said = count_rows([one for one in left_out if not is_update(one)])
-    return _("Your inbox also has {}.").format(said) if said else ""
+    """Return a sentence that counts the omitted minor changes and new ads, or "" if none."""
+    counts = count_rows([event for event in left_out if not is_update(event)])
+    return _("Your inbox also has {}.").format(counts) if counts else ""
 
 
 def describe_left_out(items: Sequence[Item]) -> Iterator[str]:
-    """Yield what the items without a row are: how many warnings, and the updates of each list."""
-    updates = [one for one in items if is_update(one.event) and not one.is_standing]
-    if warnings := sum(one.is_standing and is_warning(one.event) for one in items):
+    """Yield sentences that count the omitted `items`: introductions, and updates per list."""
+    updates = [item for item in items if is_update(item.event) and not item.is_standing]
+    if warnings := sum(item.is_standing and is_warning(item.event) for item in items):
         yield plural(warnings, "{} more warning did not fit.", "{} more warnings did not fit.")
-    if standing := sum(one.is_standing and not is_warning(one.event) for one in items):
+    if unreviewed := sum(item.is_standing and not is_warning(item.event) for item in items):
         yield plural(
-            standing, "{} more advertiser is not reviewed.", "{} more advertisers are not reviewed."
+            unreviewed,
+            "{} more advertiser is not reviewed.",
+            "{} more advertisers are not reviewed.",
         )
-    lists = Counter(one.list_name or _("Not in a list") for one in updates)
+    lists = Counter(item.list_name or _("Not in a list") for item in updates)
     if len(lists) > 1:
         names = [f"{isolate(name)} ({number(count)})" for name, count in lists.items()]
         if more := len(names[MAX_DOMAINS:]):
@@ -163,195 +172,205 @@ def describe_left_out(items: Sequence[Item]) -> Iterator[str]:
 
 
 def has_lead(items: Sequence[Item], *, is_digest: bool) -> bool:
-    """Return whether an item can head a notice. Ordinary new ads head no daily or weekly digest."""
+    """Return whether any item can be the lead. Routine items lead no daily or weekly digest."""
     events = [item.event for item in items]
     return not (all(map(is_minor, events)) or (is_digest and all(map(is_routine, events))))
 
 
 def lay_out(items: Sequence[Item], left_out: int = 0, *, is_digest: bool = False) -> Notice:
-    """Return a notice about some items. They are ranked, and have their words.
+    """Build a notice from ranked items with their text. `left_out` counts the omitted updates.
 
-    It begins with the worst. If that is about somebody who was reported before, a stranger who
-    is new follows at once and takes the subject.
+    The first item is the lead. If it repeats an earlier warning, the first newly reported third
+    party or takedown becomes a second lead and supplies the subject.
     """
     if not has_lead(items, is_digest=is_digest):
-        return _with_rows(items, (), left_out)
+        return _base_notice(items, (), left_out)
     first = items[0]
-    newest = next(filter(_is_first_report, items), first) if _is_repeated(first) else first
-    leads = [first] if newest is first else [first, newest]
-    news = (one.event for one in items if one is not newest and not one.is_standing)
-    others = sum(map(is_update, news)) + left_out
-    subject = _subject(newest)
-    if others:
-        more = plural(others, "plus {} more update", "plus {} more updates")
+    subject_item = (
+        next(filter(_is_first_report, items), first) if _is_repeated_warning(first) else first
+    )
+    leads = [first] if subject_item is first else [first, subject_item]
+    news = (item.event for item in items if item is not subject_item and not item.is_standing)
+    other_updates = sum(map(is_update, news)) + left_out
+    subject = _subject_line(subject_item)
+    if other_updates:
+        more = plural(other_updates, "plus {} more update", "plus {} more updates")
         subject = f"{subject}, {more}"
     return replace(
-        _with_rows(items, leads, left_out),
+        _base_notice(items, leads, left_out),
         subject=subject,
         lead=" ".join(
-            _sentence(one, is_elsewhere=one.list_name != first.list_name) for one in leads
+            _lead_sentence(item, in_other_list=item.list_name != first.list_name) for item in leads
         ),
         is_warning=is_warning(first.event),
-        ad=_ad_beneath(first),
-        evidence=_evidence(first),
-        links=_links(first, items),
+        ad=_lead_ad(first),
+        evidence=_supporting_text(first),
+        links=_lead_links(first, items),
         list_name=isolate(first.list_name),
     )
 
 
-def _with_rows(items: Sequence[Item], leads: Sequence[Item], left_out: int) -> Notice:
-    """Return a notice with the rows of some items, and with words for when none of them leads."""
-    named = (one for item in items for one in (item.event.advertiser_id, item.event.domain.name))
+def _base_notice(items: Sequence[Item], leads: Sequence[Item], left_out: int) -> Notice:
+    """Return a notice with the items' sections, and a generic subject and opening sentence."""
+    names = (name for item in items for name in (item.event.advertiser_id, item.event.domain.name))
     return Notice(
         _("Your update"),
         _("Here is what the latest checks found."),
         sections=_sections(items, leads),
         notes=(DOUBT_NOTE,) if any(item.line.is_doubted for item in items) else (),
         more=plural(left_out, "See {} more update", "See {} more updates") if left_out else "",
-        advertisers=tuple(sorted({one for one in named if one and one.startswith("AR")})),
+        advertisers=tuple(sorted({name for name in names if name and name.startswith("AR")})),
     )
 
 
-def _is_repeated(item: Item) -> bool:
+def _is_repeated_warning(item: Item) -> bool:
     return is_warning(item.event) and not _is_first_report(item)
 
 
 def _is_first_report(item: Item) -> bool:
-    """Return whether an item is about a stranger or a loss that the person has not heard of."""
+    """Return whether an item reports a third party or a takedown of ads for the first time."""
     event = item.event
     if isinstance(event.finding, BrandNews):
         return event.finding.is_first
-    is_stranger = event.kind is Kind.ADVERTISER_ACTIVE and event.verdict in _SUSPECTED
+    is_stranger = event.kind is Kind.ADVERTISER_ACTIVE and event.verdict in _THIRD_PARTY_VERDICTS
     return (is_stranger or event.kind is Kind.TAKEN_DOWN) and not item.is_standing
 
 
-def _subject(item: Item) -> str:
-    news = _news(item)
-    words = _about(item, replace(news, rest=_rest_of_subject(item)))
-    words = f"[{isolate(item.list_name)}] {words}" if item.list_name else words
-    room = len(item.list_name) + (_OF_STOP if item.event.kind is Kind.ADS_STOPPED else _SUBJECT)
-    if len(words) > room:
-        words = _BEFORE_AMOUNT.sub(r"\1 … ", words, count=1)
-    if len(words) > room:
-        words = _cut(words, room)
-    return words + (_(" (unconfirmed)") if item.line.is_doubted else "")
+def _subject_line(item: Item) -> str:
+    entry = _entry(item)
+    subject = _with_domain(item, replace(entry, rest=_subject_suffix(item)))
+    subject = f"[{isolate(item.list_name)}] {subject}" if item.list_name else subject
+    max_length = len(item.list_name) + (
+        _MAX_STOP_SUBJECT if item.event.kind is Kind.ADS_STOPPED else _MAX_SUBJECT
+    )
+    if len(subject) > max_length:
+        subject = _BEFORE_AMOUNT_PATTERN.sub(r"\1 … ", subject, count=1)
+    if len(subject) > max_length:
+        subject = _cut(subject, max_length)
+    return subject + (_(" (unconfirmed)") if item.line.is_doubted else "")
 
 
-def _cut(words: str, length: int) -> str:
-    """Return the beginning of a sentence, with no amount cut in half and its quotation closed."""
-    kept = re.sub(r"\s\S{0,20}$|[\d.,]+$", "", words[:length])
-    kept = shorten(f"{words} ", len(kept) + 1).removesuffix("…").rstrip(" -|,")
+def _cut(text: str, length: int) -> str:
+    """Truncate text without splitting an amount, and close any open quotation or bidi isolate."""
+    prefix = re.sub(r"\s\S{0,20}$|[\d.,]+$", "", text[:length])
+    prefix = shorten(f"{text} ", len(prefix) + 1).removesuffix("…").rstrip(" -|,")
     pairs = (("\N{FIRST STRONG ISOLATE}", "\N{POP DIRECTIONAL ISOLATE}"), ("“", "”"))
-    return kept + "…" + "".join(end for start, end in pairs if kept.count(start) > kept.count(end))
+    return (
+        prefix
+        + "…"
+        + "".join(end for start, end in pairs if prefix.count(start) > prefix.count(end))
+    )
 
 
-def _rest_of_subject(item: Item) -> str:
-    """Return as much of a sentence's end as a subject needs to be true."""
+def _subject_suffix(item: Item) -> str:
+    """Return the part of a sentence's ending that the subject needs in order to be accurate."""
     event = item.event
     if biggest := biggest_under(event):
         return _(", with “{}”").format(isolate(biggest.phrase))
-    if is_of_others(event) and event.kind not in FALLS:  # The sentence began with the payer.
+    if is_of_others(event) and event.kind not in FALLS:  # The advertiser is named already.
         return _(" for {}").format(isolate(event.title))
-    is_same = event.parts and all(one.row is event.row for one in event.parts)
-    if event.old_phrase and is_same and event.ads > 1 and not event.steps:
+    is_one_kind = event.parts and all(part.row is event.row for part in event.parts)
+    if event.old_phrase and is_one_kind and event.ads > 1 and not event.steps:
         return _(" ({})").format(count_ads(event.ads))
-    is_whole = event.act or (event.move and not event.steps) or not item.line.is_sentence
-    return "" if is_whole else item.line.rest
+    is_complete = event.act or (event.move and not event.steps) or not item.line.is_sentence
+    return "" if is_complete else item.line.rest
 
 
-def _sentence(item: Item, *, is_elsewhere: bool) -> str:
-    words = with_one_full_stop(f"{_about(item, replace(_news(item), rest=item.line.rest))}.")
-    words += DOUBT_MARK if item.line.is_doubted else ""
-    return f"[{isolate(item.list_name)}] {words}" if is_elsewhere and item.list_name else words
+def _lead_sentence(item: Item, *, in_other_list: bool) -> str:
+    text = with_one_full_stop(f"{_with_domain(item, replace(_entry(item), rest=item.line.rest))}.")
+    text += DOUBT_MARK if item.line.is_doubted else ""
+    return f"[{isolate(item.list_name)}] {text}" if in_other_list and item.list_name else text
 
 
-def _about(item: Item, news: News) -> str:
-    """Return a piece of news with its domain."""
+def _with_domain(item: Item, entry: News) -> str:
+    """Return an entry's text, adding the domain unless the text already names the company."""
     if is_routine(item.event):
-        by = _("{} by {}") if item.event.domain.advertiser_id else _("{} for {}")
-        return by.format(replace(news, rest=""), news.place) + news.rest
-    names_place = news.is_sentence or item.line.subject == item.event.title
-    return str(news) if names_place else f"{news} ({news.place})"
+        template = _("{} by {}") if item.event.domain.advertiser_id else _("{} for {}")
+        return template.format(replace(entry, rest=""), entry.place) + entry.rest
+    names_domain = entry.is_sentence or item.line.subject == item.event.title
+    return str(entry) if names_domain else f"{entry} ({entry.place})"
 
 
-def _evidence(item: Item) -> str:
-    """Return what stands below a sentence: the ads' words, a note, and the domain."""
+def _supporting_text(item: Item) -> str:
+    """Return the line below a sentence: quoted ad text, related events, ad count and domain."""
     event, line = item.event, item.line
-    under = "" if event.move else line.folded_label
-    place = "" if event.title in line.sentence else isolate(event.title)
-    parts = line.evidence, under, count_ads(event.ads) if line.note else "", place
+    folded = "" if event.move else line.folded_label
+    domain = "" if event.title in line.sentence else isolate(event.title)
+    parts = line.evidence, folded, count_ads(event.ads) if line.note else "", domain
     return " · ".join(filter(None, parts)) if line.is_sentence else ""
 
 
-def _links(first: Item, items: Sequence[Item]) -> tuple[Link, ...]:
-    event = first.event
+def _lead_links(lead: Item, items: Sequence[Item]) -> tuple[Link, ...]:
+    event = lead.event
     if isinstance(event.finding, BrandNews):
         if event.finding.rival:
             return (Link(_("See the ad"), event.finding.path),)
-        same = [one.event.finding for one in items if one.event.domain == event.domain]
+        same_domain = [item.event.finding for item in items if item.event.domain == event.domain]
         unreviewed = (
-            one
-            for one in same
-            if isinstance(one, BrandNews) and one.review is Review.UNKNOWN and not one.rival
+            finding
+            for finding in same_domain
+            if isinstance(finding, BrandNews)
+            and finding.review is Review.UNKNOWN
+            and not finding.rival
         )
         return (Link(_("Review the findings"), _findings_path(next(unreviewed, event.finding))),)
-    news = _news(first)
-    if first.line.advertiser_id and event.ads:
-        words = _("See the {}").format(count_ads(event.ads + event.later_ads))
+    entry = _entry(lead)
+    if lead.line.advertiser_id and event.ads:
+        label = _("See the {}").format(count_ads(event.ads + event.later_ads))
     elif event.act:
-        words = _("See the ads")
+        label = _("See the ads")
     elif event.shown and not is_routine(event) and not is_feed(event):
-        words = _("See the ad")
+        label = _("See the ad")
     else:
-        words = _("See the advertiser") if event.domain.advertiser_id else _("See the domain")
-    findings = (one.finding for one in event.parts if isinstance(one.finding, BrandNews))
-    reviews = (Link(_("Review the findings"), _findings_path(one)) for one in findings)
-    return (Link(words, news.path), *filter(None, [news.action]), *reviews)
+        label = _("See the advertiser") if event.domain.advertiser_id else _("See the domain")
+    findings = (part.finding for part in event.parts if isinstance(part.finding, BrandNews))
+    reviews = (Link(_("Review the findings"), _findings_path(finding)) for finding in findings)
+    return (Link(label, entry.path), *filter(None, [entry.action]), *reviews)
 
 
 def _sections(items: Sequence[Item], leads: Sequence[Item]) -> tuple[Section, ...]:
-    """Return the items by list, the list with the worst first."""
+    """Group the items into a section per domain list, ordered by each list's top item."""
     lists: dict[str, list[tuple[int, Item]]] = {}
     for rank, item in enumerate(items):
         lists.setdefault(item.list_name, []).append((rank, item))
     unlisted = _("Not in a list") if len(lists) > 1 else _("What is new")
     sections = []
-    for name, own in lists.items():
+    for name, ranked_items in lists.items():
         news, shared = [], dict[str, SharedRow]()
-        for rank, item in own:
-            is_lead = any(item is one for one in leads)
+        for rank, item in ranked_items:
+            is_lead = any(item is lead for lead in leads)
             if (label := item.shared_label) and not is_lead:
                 row = shared.get(label, SharedRow(label, (), rank))
                 shared[label] = replace(row, links=(*row.links, _shared_link(item)))
             else:
-                news.append(replace(_news(item), rank=rank, is_lead=is_lead))
+                news.append(replace(_entry(item), rank=rank, is_lead=is_lead))
         sections.append(Section(isolate(name) or unlisted, tuple(news), tuple(shared.values())))
     return tuple(sections)
 
 
 def _shared_link(item: Item) -> Link:
-    event, place = item.event, isolate(item.event.title)
+    event, domain = item.event, isolate(item.event.title)
     if item.is_standing:
-        return Link(f"{isolate(event.advertiser)} ({place})", item.line.path)
-    return Link(f"{place} +{number(event.ads)}{item.line.rest}", item.line.path)
+        return Link(f"{isolate(event.advertiser)} ({domain})", item.line.path)
+    return Link(f"{domain} +{number(event.ads)}{item.line.rest}", item.line.path)
 
 
-def _news(item: Item) -> News:
+def _entry(item: Item) -> News:
     event, line = item.event, item.line
-    subject, rest, path, action = line.subject, line.rest, line.path or path_of(event), None
-    if isinstance(found := event.finding, BrandNews):
-        subject, rest, path = _unlinked(subject), f" {found.claim}", _findings_path(found)
-        rest += f": “{isolate(_unlinked(found.quote.text))}”" if found.quote else ""
+    subject, suffix, path, action = line.subject, line.rest, line.path or path_of(event), None
+    if isinstance(finding := event.finding, BrandNews):
+        subject, suffix, path = _defang(subject), f" {finding.claim}", _findings_path(finding)
+        suffix += f": “{isolate(_defang(finding.quote.text))}”" if finding.quote else ""
     elif event.kind is Kind.ADVERTISER_ACTIVE and event.verdict is None and not item.is_rival:
         verdicts = f"{path_of(event)}/verdicts/{event.advertiser_id}"
         action = None if event.domain.advertiser_id else Link(_("Whose account is it?"), verdicts)
-    whole = [Change(subject, was=True, now=True)] if subject else []
+    unchanged = [Change(subject, was=True, now=True)] if subject else []
     return News(
         line.event,
-        tuple(changes(line.was, subject) if line.was else whole),
-        rest + (DOUBT_MARK if line.is_doubted else ""),
+        tuple(changes(line.was, subject) if line.was else unchanged),
+        suffix + (DOUBT_MARK if line.is_doubted else ""),
         is_sentence=line.is_sentence,
-        evidence=_evidence(item),
+        evidence=_supporting_text(item),
         label=line.label,
         path=path,
         place=isolate(event.title),
@@ -364,13 +383,13 @@ def _findings_path(news: BrandNews) -> str:
     return news.path if news.rival else f"/brands/{news.domain.name}?review={news.review}"
 
 
-def _unlinked(text: str) -> str:
-    """Return text with name[.]example, since mail programs and chats link or fetch domains."""
+def _defang(text: str) -> str:
+    """Turn `oak.example` into `oak[.]example`, so mail and chat apps do not link or fetch it."""
     return re.sub(r"(?<=\w)\.(?=[^\W\d]{2})", "[.]", text)
 
 
-def _ad_beneath(lead: Item) -> AdText | None:
-    """Return an ad for the first sentence, unless that sentence or its evidence quotes the ads."""
+def _lead_ad(lead: Item) -> AdText | None:
+    """Return an example ad to show below the lead, or None if the lead already quotes the ads."""
     event = lead.event
     if event.move or biggest_under(event) or lead.line.evidence:
         return None
@@ -378,27 +397,29 @@ def _ad_beneath(lead: Item) -> AdText | None:
 
 
 def _quoted_ad(event: Event) -> AdText | None:
-    """Return an ad of the event that a notification begins with."""
-    if isinstance(found := event.finding, BrandNews):
-        if found.quote is None:
+    """Return an ad that illustrates the event, or None if no ad has suitable text."""
+    if isinstance(finding := event.finding, BrandNews):
+        if finding.quote is None:
             return None
         return AdText(
-            place=_("Read from a picture") if found.quote.from_picture else _unlinked(found.label),
-            headline=_unlinked(found.quote.text),
+            place=_("Read from a picture")
+            if finding.quote.from_picture
+            else _defang(finding.label),
+            headline=_defang(finding.quote.text),
             description="",
-            path=f"/ads/{found.target.name}/{found.quote.creative_id}",
+            path=f"/ads/{finding.target.name}/{finding.quote.creative_id}",
         )
-    worded = (one for one in event.shown if one.content.words.headline and not is_routine(event))
-    worded = (one for one in worded if still_shows(event, one))
-    return next(map(_ad_text, worded), None)
+    quotable = (ad for ad in event.shown if ad.content.words.headline and not is_routine(event))
+    quotable = (ad for ad in quotable if still_shows(event, ad))
+    return next(map(_ad_text, quotable), None)
 
 
 def _ad_text(stored: StoredAd) -> AdText:
-    words, place = stored.content.words, landing_page(stored) or ""
+    words, page = stored.content.words, landing_page(stored) or ""
     domain = stored.leads_to.unicode if stored.leads_to else ""
     return AdText(
-        place=f"{domain}{place}" if place.startswith("/") else place or domain,
-        headline=_KEYWORD.sub(r"\1", plain(words.headline, MAX_WORDS)),
+        place=f"{domain}{page}" if page.startswith("/") else page or domain,
+        headline=_KEYWORD_PATTERN.sub(r"\1", plain(words.headline, MAX_WORDS)),
         description=plain(words.description, MAX_WORDS),
         path=f"/ads/{stored.ad.advertiser_id}/{stored.ad.creative_id}",
     )

@@ -1,7 +1,8 @@
-"""What a notification says, before it is written for mail, a chat or a program.
+"""`Notice` and its parts: the content of a notification about changes in ads, before rendering.
 
-A notice is stored with its job, so that a notification that is sent again says the same. It holds
-no secrets and no addresses of the site. One that an earlier release has stored must stay readable.
+`layout` builds a notice, and `writing` renders it as e-mail, chat message or JSON. The notice is
+stored with its job, so that a retry sends the same content. It contains no secrets, and links are
+paths without the site's URL. Notices stored by earlier releases must stay readable.
 """
 
 from collections.abc import Mapping
@@ -15,17 +16,17 @@ from ppcfetch.words import _, number
 from ppcfetch.words import isolate as isolate  # noqa: PLC0414 - offered here too
 
 MAX_DOMAINS = 50
-"""Domains that have data of their own, and rows that are shown."""
+"""The maximum number of domains in a webhook's data, and of rows in a notification."""
 MAX_FINDINGS = 20
-"""Findings of brand alerts that have data of their own."""
+"""The maximum number of brand alert findings in a webhook's data."""
 MAX_NAMES = 10
-"""Names in one sentence or row."""
+"""The maximum number of names listed in one sentence or row."""
 MAX_WORDS = 300
 
 
 @dataclass(frozen=True, slots=True)
 class Link:
-    """Words that lead to a page of the site."""
+    """A link to a page of the site, with `words` as its label."""
 
     words: str
     path: str
@@ -33,7 +34,7 @@ class Link:
 
 @dataclass(frozen=True, slots=True)
 class AdText:
-    """An ad as text."""
+    """A quoted ad. `place` is its caption, usually the landing page."""
 
     place: str
     headline: str
@@ -43,32 +44,32 @@ class AdText:
 
 @dataclass(frozen=True, slots=True)
 class News:
-    """One piece of news about a domain."""
+    """One news entry about a domain. Its text is `event`, then `pieces`, then the suffix `rest`."""
 
     event: str
     pieces: tuple[Change, ...] = ()
-    """The name or the wording, and what it has replaced."""
+    """The name or ad text that the entry is about, as a diff against any text it replaced."""
     rest: str = ""
     label: str = ""
-    """Stands for `event` in a table."""
+    """The short form of `event`, for tables."""
     path: str = ""
     place: str = ""
-    """The domain that it is about."""
+    """The domain's display name."""
     action: Link | None = None
     is_warning: bool = False
     is_lead: bool = False
-    """Whether the notification's first sentences say it too."""
+    """Whether the notification's opening sentences already report this entry."""
     rank: int = 0
-    """Its place among the news of all sections."""
+    """The order of importance across all sections; 0 is the most important."""
     is_sentence: bool = False
-    """Whether its words say who did it, so that `place` only follows them."""
+    """Whether the text names the company itself, and so needs no `place` as a prefix."""
     evidence: str = ""
 
     def __str__(self) -> str:
-        now = "".join(piece.text for piece in self.pieces if piece.now).strip()
-        was = "".join(piece.text for piece in self.pieces if piece.was).strip()
-        changed = _(" (was: {})").format(isolate(was)) if was != now else ""
-        return f"{self.event} {isolate(now)}{changed}{self.rest}".strip()
+        new_text = "".join(piece.text for piece in self.pieces if piece.now).strip()
+        old_text = "".join(piece.text for piece in self.pieces if piece.was).strip()
+        previously = _(" (was: {})").format(isolate(old_text)) if old_text != new_text else ""
+        return f"{self.event} {isolate(new_text)}{previously}{self.rest}".strip()
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,7 +83,7 @@ class SharedRow:
 
 @dataclass(frozen=True, slots=True)
 class Section:
-    """The news of one list, the worst first."""
+    """The news of one of the user's domain lists, the most important first."""
 
     title: str
     news: tuple[News, ...] = ()
@@ -91,7 +92,7 @@ class Section:
 
 @dataclass(frozen=True, slots=True)
 class Row:
-    """What else is new on a domain, in a notice without sections."""
+    """A domain's further news, in a notice that has no sections."""
 
     domain: Link
     news: tuple[News, ...]
@@ -99,31 +100,31 @@ class Row:
 
 @dataclass(frozen=True, slots=True)
 class RunningAds:
-    """A domain in the weekly e-mail's table."""
+    """One domain's row in the weekly e-mail's table of running ads."""
 
     domain: Link
     ads: int
     change: str
-    """The earlier average and any remark, after the day of an older count."""
+    """Text after the count: its date if it is old, the earlier average, and any remark."""
     heading: str = ""
-    """The list that it stands under. Empty if the table needs no such headings."""
+    """The name of the list that the row is grouped under; empty if the table is not grouped."""
     is_lower_bound: bool = False
 
     @property
     def figure(self) -> str:
-        """The count in words, such as "44" or "at least 13"."""
+        """The formatted count, such as "44" or "at least 13"."""
         return (_("at least {}") if self.is_lower_bound else "{}").format(number(self.ads))
 
 
 @dataclass(frozen=True, slots=True)
 class Notice:
-    """A message before it is written for mail or a webhook."""
+    """The content of one notification, independent of the output format."""
 
     subject: str
     lead: str
-    """The first sentence, or its beginning."""
+    """The opening sentence, or only its beginning if `name` is set."""
     name: str = ""
-    """The end of that sentence, which matters most."""
+    """The emphasised end of the opening sentence."""
     is_warning: bool = False
     ad: AdText | None = None
     links: tuple[Link, ...] = ()
@@ -131,34 +132,34 @@ class Notice:
     rows: tuple[Row, ...] = ()
     notes: tuple[str, ...] = ()
     reason: str = ""
-    """Why the person gets this."""
+    """The footer that explains why the user receives this notification."""
     data: tuple[Mapping[str, Any], ...] = field(default=(), hash=False)
-    """The same for programs: one object for each domain with news."""
+    """For webhooks: one JSON object per domain with news."""
     findings: tuple[Mapping[str, Any], ...] = field(default=(), hash=False)
-    """And one for each finding of a brand alert."""
+    """For webhooks: one JSON object per finding of a brand alert."""
     list_name: str = ""
-    """The list that the first sentence is about."""
+    """The domain list that the opening sentence is about."""
     subscribed_list: Mapping[str, Any] = field(default_factory=dict, hash=False)
-    """ID and name of the one list that all of it is about, for programs."""
+    """For webhooks: the list's ID and name, if the subscription covers only one list."""
     sections: tuple[Section, ...] = ()
     path: str = ""
-    """The page with all of its news."""
+    """The path of the inbox page that shows this news in full."""
     more: str = ""
-    """How much of that is left out here, in words."""
+    """The label of the link to `path` if news was omitted, such as "See 3 more updates"."""
     more_data: Mapping[str, Any] = field(default_factory=dict, hash=False)
-    """The same for programs, if `data` or `findings` are cut."""
+    """For webhooks: how many `data` and `findings` objects were omitted, and where to get them."""
     position: int | None = None
-    """Of the last event that it covers. Earlier releases stored none."""
+    """The serial number of the last event covered; None in notices of earlier releases."""
     advertisers: tuple[str, ...] = ()
-    """The IDs of those that it names, so that it is written anew when one's name is hidden."""
+    """The IDs of the advertisers named, so that the notice is rebuilt if a name must be hidden."""
     watch_position: int = 0
-    """Of the last notice about a watch that it covers."""
+    """The serial number of the last `watch_notices` row covered, such as a late check."""
     evidence: str = ""
-    """The ads' own words behind the first sentence, and their domain."""
+    """The ad text that supports the opening sentence, and its domain."""
     running: tuple[RunningAds, ...] = ()
     """The domains with the most running ads. Only the weekly e-mail has any."""
     more_running: str = ""
-    """The note beneath those: how many domains are left out, and why a count may rise."""
+    """The footnote to `running`: how many domains are omitted, and why a count may rise."""
 
     @classmethod
     def from_json(cls, stored: Mapping[str, Any]) -> Self:
@@ -167,5 +168,5 @@ class Notice:
 
     def to_json(self) -> dict[str, Any]:
         """Return the notice as JSON types."""
-        written: dict[str, Any] = msgspec.to_builtins(self)
-        return written
+        data: dict[str, Any] = msgspec.to_builtins(self)
+        return data

@@ -1,4 +1,4 @@
-"""When messages are sent, in the time zone of the person who gets them."""
+"""Compute when a subscription's next notification is due, in the subscriber's time zone."""
 
 from collections.abc import Sequence
 from datetime import UTC, datetime, time, timedelta
@@ -7,12 +7,12 @@ from functools import cache
 from zoneinfo import ZoneInfo, available_timezones
 
 PAUSE = timedelta(minutes=10)
-"""Between two messages that are sent at once: many domains are often checked together."""
+"""The minimum gap between "at once" notifications, as many domains are often checked together."""
 WEEK_DAYS = 7
 
 
 class Rhythm(StrEnum):
-    """How often messages are sent."""
+    """How often notifications are sent."""
 
     AT_ONCE = "at once"
     """After a check that brought news."""
@@ -23,9 +23,9 @@ class Rhythm(StrEnum):
 def next_time(
     rhythm: Rhythm, after: datetime, *, weekday: int, hour: int, time_zone: str
 ) -> datetime:
-    """Return when the next message is due after a moment, in UTC.
+    """Return when the first notification after the time `after` is due, in UTC.
 
-    When clocks go forward over the hour, it is sent an hour later; when they go back, once.
+    If daylight saving skips the hour, it is due an hour later. A repeated hour counts only once.
 
     Args:
         weekday: 1 for Monday to 7 for Sunday; only counts if weekly.

@@ -1,4 +1,8 @@
-"""The weekly e-mail's table of who runs the most ads, in the words of the site's pages."""
+"""Build the weekly e-mail's table of how many ads each followed domain is running.
+
+Each row compares the count with the domain's average of 30 to 59 days ago, in the same words as the
+site's pages. `finding` adds the table to the e-mail's content, a `Notice`.
+"""
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
@@ -25,63 +29,67 @@ from ppcfetch.reporting.messages.scope import DOMAINS
 from ppcfetch.tracking.lists.grouping import read_every_list_of
 from ppcfetch.words import _, plain, plural
 
-_ROWS = 10
-_LISTS = 5
-"""A domain stands under at most so many of its lists."""
+_TOP_COUNT = 10
+_MAX_LISTS_PER_DOMAIN = 5
 
-_DOMAINS = text(f"""
+_SELECT_DOMAINS = text(f"""
 SELECT wanted.domain FROM subscriptions CROSS JOIN LATERAL ({DOMAINS}) AS wanted
 WHERE subscriptions.id = :id
 """)  # noqa: S608 -- our own text
-_READER_OF_ALL_LISTS = text("SELECT user_id FROM subscriptions WHERE id = :id AND list_id IS NULL")
+_SELECT_USER_IF_ALL_LISTS = text(
+    "SELECT user_id FROM subscriptions WHERE id = :id AND list_id IS NULL"
+)
 
 
 def with_running_ads(
     connection: Connection, notice: Notice, subscription_id: int, today: date
 ) -> Notice:
-    """Add the busiest domains and then those whose numbers differ most, and count the others."""
-    followed: Sequence[str] = connection.scalars(_DOMAINS, {"id": subscription_id}).all()
-    busiest = read_busiest(connection, followed, today, _ROWS)
+    """Return the notice with a table of the ten busiest domains and ten more that changed most.
+
+    Rows are grouped by the user's domain lists. A footnote counts the omitted domains.
+    """
+    followed: Sequence[str] = connection.scalars(_SELECT_DOMAINS, {"id": subscription_id}).all()
+    busiest = read_busiest(connection, followed, today, _TOP_COUNT)
     if not busiest:
         return notice
-    differing = sorted(read_differences(connection, subscription_id, today, busiest), reverse=True)
-    domains = [*busiest, *(DomainName(name) for _size, name in differing[:_ROWS])]
-    counted, titles = read_activity(connection, domains), read_titles(connection, domains)
-    lists = _read_lists(connection, subscription_id, domains, is_headed=bool(notice.list_name))
+    changed = sorted(read_differences(connection, subscription_id, today, busiest), reverse=True)
+    domains = [*busiest, *(DomainName(name) for _size, name in changed[:_TOP_COUNT])]
+    activities, titles = read_activity(connection, domains), read_titles(connection, domains)
+    lists = _read_headings(connection, subscription_id, domains, names_list=bool(notice.list_name))
     by_list: dict[tuple[int, str], list[RunningAds]] = {}
     for domain in domains:
         link = Link(isolate(titles[domain]), f"/domains/{domain.name}")
-        activity, shown = counted[domain.name], lists[domain][:_LISTS]
-        numbers = _compare(activity, today)
-        change = _describe_change(activity, numbers, today)
-        if others := len(lists[domain]) - len(shown):
-            also = plural(others, "also in {} more list", "also in {} more lists")
+        activity, headings = activities[domain.name], lists[domain][:_MAX_LISTS_PER_DOMAIN]
+        comparison = _compare_last_30_days(activity, today)
+        change = _describe_change(activity, comparison, today)
+        if omitted_lists := len(lists[domain]) - len(headings):
+            also = plural(omitted_lists, "also in {} more list", "also in {} more lists")
             change = "; ".join(filter(None, (change, also)))
-        for list_id, heading in shown:
-            row = RunningAds(link, activity.running_ads, change, heading, numbers.is_lower_bound)
+        for list_id, heading in headings:
+            row = RunningAds(link, activity.running_ads, change, heading, comparison.is_lower_bound)
             by_list.setdefault((list_id, heading), []).append(row)
     table = tuple(row for rows in by_list.values() for row in rows)
-    late = LATE_ADS_NOTE if any(row.is_lower_bound for row in table) else ""
-    named = (one.name for one in domains if one.advertiser_id)
-    more = _describe_rest(len(followed) - len(domains), len(differing[_ROWS:]))
+    lower_bound_note = LATE_ADS_NOTE if any(row.is_lower_bound for row in table) else ""
+    advertiser_ids = (domain.name for domain in domains if domain.advertiser_id)
+    omitted_notes = _describe_omitted(len(followed) - len(domains), len(changed[_TOP_COUNT:]))
     return replace(
         notice,
         running=table,
-        more_running=" ".join((*more, late)).strip(),
-        advertisers=tuple(sorted({*notice.advertisers, *named})),
+        more_running=" ".join((*omitted_notes, lower_bound_note)).strip(),
+        advertisers=tuple(sorted({*notice.advertisers, *advertiser_ids})),
     )
 
 
-def _describe_rest(domains: int, differing: int) -> Iterator[str]:
-    if domains:
+def _describe_omitted(omitted_count: int, changed_count: int) -> Iterator[str]:
+    if omitted_count:
         yield plural(
-            domains,
+            omitted_count,
             "{} more has no recent count or is not among the ten busiest.",
             "{} more have no recent count or are not among the ten busiest.",
         )
-    if differing:
+    if changed_count:
         yield plural(
-            differing,
+            changed_count,
             "That includes {} with a big difference, which did not fit.",
             "That includes {} with big differences, which did not fit.",
         )
@@ -90,20 +98,24 @@ def _describe_rest(domains: int, differing: int) -> Iterator[str]:
 def read_differences(
     connection: Connection, subscription_id: int, today: date, without: Collection[DomainName] = ()
 ) -> Iterator[tuple[float, str]]:
-    """Yield the size of the difference and the name of each domain whose numbers differ much."""
-    followed = map(DomainName, connection.scalars(_DOMAINS, {"id": subscription_id}))
+    """Yield (change in ads, domain name) for each big change, except for domains in `without`."""
+    followed = map(DomainName, connection.scalars(_SELECT_DOMAINS, {"id": subscription_id}))
     for name, activity in read_each_activity(connection, [*{*followed}.difference(without)]):
-        if size := measure_difference(activity, _compare(activity, today)):
+        if size := measure_difference(activity, _compare_last_30_days(activity, today)):
             yield size, name
 
 
-def _read_lists(
-    connection: Connection, subscription_id: int, domains: Sequence[DomainName], *, is_headed: bool
+def _read_headings(
+    connection: Connection, subscription_id: int, domains: Sequence[DomainName], *, names_list: bool
 ) -> Mapping[DomainName, Sequence[tuple[int, str]]]:
-    """Return the ID and heading of each domain's lists. The e-mail's own head names only one."""
-    reader = connection.scalar(_READER_OF_ALL_LISTS, {"id": subscription_id})
-    lists = read_every_list_of(connection, reader, list(map(str, domains))) if reader else {}
-    unlisted = [(0, _("Not in a list") if lists or (reader and is_headed) else "")]
+    """Return the (list ID, heading) pairs to show each domain under.
+
+    A subscription to a single list needs no headings. `names_list` means that the e-mail opens with
+    a list's name, so unlisted domains need a heading to set them apart.
+    """
+    user_id = connection.scalar(_SELECT_USER_IF_ALL_LISTS, {"id": subscription_id})
+    lists = read_every_list_of(connection, user_id, list(map(str, domains))) if user_id else {}
+    unlisted = [(0, _("Not in a list") if lists or (user_id and names_list) else "")]
     return {
         domain: [(list_id, isolate(plain(name))) for list_id, name in lists.get(domain.name, ())]
         or unlisted
@@ -111,12 +123,13 @@ def _read_lists(
     }
 
 
-def _compare(activity: Activity, today: date) -> Comparison:
+def _compare_last_30_days(activity: Activity, today: date) -> Comparison:
     return compare(activity, today - ACTIVE + timedelta(days=1), today)
 
 
-def _describe_change(activity: Activity, numbers: Comparison, today: date) -> str:
-    dated = date_count(activity, numbers.first, today, today).strip(", ")
-    counted = ", ".join(filter(None, (dated, describe_before(numbers))))
-    remark = str(remark_on(activity, numbers, today)) or describe_formats(activity, numbers)
-    return "; ".join(filter(None, (counted, remark)))
+def _describe_change(activity: Activity, comparison: Comparison, today: date) -> str:
+    """Return the text after a count: its date if it is old, the earlier average, and a remark."""
+    count_date = date_count(activity, comparison.first, today, today).strip(", ")
+    baseline = ", ".join(filter(None, (count_date, describe_before(comparison))))
+    remark = str(remark_on(activity, comparison, today)) or describe_formats(activity, comparison)
+    return "; ".join(filter(None, (baseline, remark)))

@@ -1,15 +1,18 @@
-"""What a subscription covers, as SQL for any statement that has a row of `subscriptions`."""
+"""SQL fragments for the domains and brand alerts that a subscription covers.
+
+The enclosing statement must have a row of `subscriptions` in scope.
+"""
 
 from ppcfetch.tracking.scope import alerts_of, followed_by
 
 DOMAINS = followed_by("subscriptions.user_id", "subscriptions.list_id")
-"""The domains of a subscription; a list that is no longer shared has none."""
+"""A query of the subscription's domains. It is empty for a list that is no longer shared."""
 
 IS_UNTOLD = "greatest(wanted.since, subscriptions.chosen_at) >= subscriptions.told_until"
-"""Whether a domain has come into a subscription since its last message."""
+"""Whether `wanted`, a row of `DOMAINS`, joined the subscription since the last notification."""
 
 HAS_EVENTS = "EXISTS (SELECT FROM events WHERE domain = domains.domain AND position > {after})"
-"""Whether anything has happened to a row of `domains`. Not all of that need be worth telling."""
+"""Whether a row of `domains` has events, reportable or not, after the position `after`."""
 
 
 def covers_brand(domain: str) -> str:
@@ -29,4 +32,5 @@ FROM brand_alerts, LATERAL (
 WHERE brand_alerts.id IN ({alerts_of("subscriptions.user_id")})
     AND {covers_brand("brand_alerts.domain")}
 """  # noqa: S608 -- our own text
-"""The brand alerts of a subscription, and how far each was told; null if it is new to it."""
+"""A query of the subscription's brand alerts, with the time and position up to which each was
+reported. Both are NULL for an alert that is new to the subscription."""

@@ -1,4 +1,8 @@
-"""Subscriptions: who gets messages about what, where and when."""
+"""Store and manage subscriptions: which news a user is sent, by which channel, and how often.
+
+A subscription covers one domain list or everything that the user follows. Its *rhythm* is daily,
+weekly or "at once". The site uses `Subscriptions`, and the sending job `read_subscription`.
+"""
 
 import secrets
 from collections.abc import Collection, Sequence
@@ -25,7 +29,7 @@ from ppcfetch.tracking.scope import WANTED, visible_to
 from ppcfetch.words import _, number
 
 MAX_SUBSCRIPTIONS = 20
-"""Of one person."""
+"""The limit per user."""
 TOKEN_BYTES = 24
 DAYS = (
     _("Monday"),
@@ -39,7 +43,7 @@ DAYS = (
 
 
 class Channel(StrEnum):
-    """How a message reaches its reader."""
+    """How a notification is delivered."""
 
     MAIL = "mail"
     WEBHOOK = "webhook"
@@ -47,16 +51,16 @@ class Channel(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Choice:
-    """What a person chooses."""
+    """The settings of a subscription that its user can edit."""
 
     list_id: int | None = None
-    """None: everything that the person watches."""
+    """The domain list to report on, or None for everything that the user follows."""
     rhythm: Rhythm = Rhythm.WEEKLY
     weekday: int = 1
     """1 for Monday to 7 for Sunday."""
     hour: int = 8
     even_if_nothing: bool = False
-    """Whether a message is sent when nothing is new."""
+    """Whether a notification is sent even when nothing is new."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,25 +75,26 @@ class Subscription:
     secret: str | None = field(repr=False)
     stop_token: str = field(repr=False)
     told_until: datetime
-    """When it last looked for news. What it has been told is `told_position`."""
+    """When news was last collected. `told_position` determines which events were reported."""
     next_at: datetime | None
-    """None: paused."""
+    """The earliest time of the next notification; None while paused."""
     sent_at: datetime | None
     problem: str | None
     list_name: str | None = None
-    """None also if the list is no longer shared with the person."""
+    """None if no list is chosen, or the list is no longer shared with the user."""
     is_active: bool = False
-    """Whether a message is being sent."""
+    """Whether a notification job is queued or running."""
     is_pending: bool = False
-    """Whether something has happened that a message at once has still to look at."""
+    """Whether an "at once" subscription has changes that no notification has considered yet."""
     time_zone: str = "UTC"
     told_position: int = 0
-    """The events up to this position have been sent."""
+    """The serial number of the last event reported."""
     mail_failing_since: datetime | None = None
-    """When the site's mail server first failed to take the notification that is owed."""
+    """When the site's mail server first failed to accept the pending notification."""
 
 
-_READ = f"""
+# One row per subscription that matches the condition `chosen`. `trying` is its current job, if any.
+_SUBSCRIPTIONS_SQL = f"""
 SELECT subscriptions.id, subscriptions.user_id, subscriptions.list_id, channel, secret, rhythm,
     weekday, hour, even_if_nothing, stop_token, told_until, told_position, sent_at, time_zone,
     mail_failing_since,
@@ -107,17 +112,19 @@ LEFT JOIN LATERAL (
 WHERE {{chosen}}
 """  # noqa: S608 -- our own text
 
-_BY_ID = text(_READ.format(chosen="subscriptions.id = :id"))
-_OF_PERSON = text(_READ.format(chosen="subscriptions.user_id = :user ORDER BY subscriptions.id"))
+_SELECT_BY_ID = text(_SUBSCRIPTIONS_SQL.format(chosen="subscriptions.id = :id"))
+_SELECT_BY_USER = text(
+    _SUBSCRIPTIONS_SQL.format(chosen="subscriptions.user_id = :user ORDER BY subscriptions.id")
+)
 
-_LISTS = text(f"""
+_SELECT_LISTS = text(f"""
 SELECT id, name FROM ({visible_to(":user")}) seen
 ORDER BY user_id = :user DESC, lower(name), id LIMIT 500
 """)  # noqa: S608 -- our own text
-_IS_VISIBLE = text(f"SELECT true FROM ({visible_to(':user')}) seen WHERE id = :list")  # noqa: S608 -- our own text
-_TIME_ZONE = text("SELECT time_zone, clock_timestamp() AS now FROM users WHERE id = :user")
+_SELECT_IS_VISIBLE = text(f"SELECT true FROM ({visible_to(':user')}) seen WHERE id = :list")  # noqa: S608 -- our own text
+_SELECT_ZONE = text("SELECT time_zone, clock_timestamp() AS now FROM users WHERE id = :user")
 
-_UNSCHEDULED = text(f"""
+_SELECT_UNSCHEDULED = text(f"""
 SELECT id FROM subscriptions WHERE user_id = :user AND EXISTS (
     SELECT FROM ({DOMAINS}) AS wanted
     WHERE NOT EXISTS (
@@ -127,12 +134,12 @@ SELECT id FROM subscriptions WHERE user_id = :user AND EXISTS (
 )
 """)  # noqa: S608 -- our own text
 
-_COVERING = text(f"""
+_SELECT_COVERS_BRAND = text(f"""
 SELECT true FROM subscriptions
 WHERE user_id = :user AND next_at IS NOT NULL AND {covers_brand(":domain")} LIMIT 1
 """)  # noqa: S608 -- our own text
 
-_ADD = text("""
+_INSERT_WITHIN_LIMIT = text("""
 INSERT INTO subscriptions (user_id, list_id, channel, address, secret, rhythm, weekday, hour,
     even_if_nothing, stop_token, next_at)
 SELECT :user, :list_id, :channel, :address, :secret, :rhythm, :weekday, :hour, :even_if_nothing,
@@ -141,7 +148,7 @@ WHERE (SELECT count(*) FROM subscriptions WHERE user_id = :user) < :most
 RETURNING id
 """)
 
-_CHANGE = text("""
+_UPDATE_OPTIONS = text("""
 UPDATE subscriptions SET list_id = :list_id, rhythm = :rhythm, weekday = :weekday, hour = :hour,
     even_if_nothing = :even_if_nothing, next_at = CASE WHEN next_at IS NOT NULL THEN :next END,
     chosen_at = CASE WHEN list_id IS DISTINCT FROM :list_id THEN now() ELSE chosen_at END
@@ -152,24 +159,26 @@ UPDATE subscriptions SET next_at = :next,
     problem = CASE WHEN CAST(:next AS timestamptz) IS NULL THEN problem END
 WHERE id = :id AND user_id = :user RETURNING id
 """)
-_MOVE = text("""
+_RESCHEDULE = text("""
 UPDATE subscriptions SET next_at = :next
 WHERE id = :id AND next_at IS NOT NULL AND rhythm <> 'at once'
 """)
 _DELETE = text("DELETE FROM subscriptions WHERE id = :id AND user_id = :user RETURNING id")
 _SET_ZONE = text("UPDATE users SET time_zone = :zone WHERE id = :user")
-_BY_TOKEN = text("SELECT next_at IS NULL FROM subscriptions WHERE stop_token = :token")
-_STOP = text("UPDATE subscriptions SET next_at = NULL WHERE stop_token = :token RETURNING id")
+_SELECT_IS_STOPPED = text("SELECT next_at IS NULL FROM subscriptions WHERE stop_token = :token")
+_STOP_BY_TOKEN = text(
+    "UPDATE subscriptions SET next_at = NULL WHERE stop_token = :token RETURNING id"
+)
 
 
 def read_subscription(connection: Connection, subscription_id: int) -> Subscription | None:
     """Return a subscription, or None if it was deleted."""
-    rows = connection.execute(_BY_ID, {"id": subscription_id}).all()
-    return _subscriptions(connection, rows)[0] if rows else None
+    rows = connection.execute(_SELECT_BY_ID, {"id": subscription_id}).all()
+    return _from_rows(connection, rows)[0] if rows else None
 
 
 class Subscriptions:
-    """What people can do with their own subscriptions. Raises: NotFound for those of others."""
+    """Operations on a user's subscriptions. Another user's subscription raises NotFound."""
 
     def __init__(
         self,
@@ -179,9 +188,10 @@ class Subscriptions:
         window: int,
         networks: Sequence[Network] | None = None,
     ) -> None:
-        """Keep connections, and how many jobs of a pool are ready in the stream.
+        """Set up the store. `window` is how many jobs per pool the queue keeps ready to run.
 
-        Given the private `networks` that webhooks may reach, those out of reach are refused.
+        `networks` are the private networks that webhooks may reach. Unless it is None, `add`
+        rejects URLs that would certainly be refused.
         """
         self._networks = networks
         self._engine = engine
@@ -189,38 +199,38 @@ class Subscriptions:
         self._window = window
 
     def of(self, user: int) -> Sequence[Subscription]:
-        """Return the subscriptions of a person, the oldest first."""
+        """Return the user's subscriptions, oldest first."""
         with translated(), self._engine.connect() as connection:
-            return _subscriptions(connection, connection.execute(_OF_PERSON, {"user": user}).all())
+            return _from_rows(connection, connection.execute(_SELECT_BY_USER, {"user": user}).all())
 
     def unscheduled(self, user: int, *, watched: bool) -> Collection[int]:
-        """Return the subscriptions with domains that are only checked when somebody asks.
+        """Return the IDs of the user's subscriptions with domains that no schedule checks.
 
-        Args:
-            user: the person.
-            watched: whether watched domains are checked automatically.
+        `watched` says whether this site checks watched domains automatically.
         """
         with translated(), self._engine.connect() as connection:
-            return set(connection.scalars(_UNSCHEDULED, {"user": user, "watched": watched}))
+            return set(connection.scalars(_SELECT_UNSCHEDULED, {"user": user, "watched": watched}))
 
     def cover_brand(self, user: int, domain: DomainName) -> bool:
-        """Return whether any of a person's messages would report their brand alert for a domain."""
+        """Return whether an unpaused subscription covers the user's brand alert for a domain."""
         with translated(), self._engine.connect() as connection:
-            return bool(connection.scalar(_COVERING, {"user": user, "domain": domain.name}))
+            return bool(
+                connection.scalar(_SELECT_COVERS_BRAND, {"user": user, "domain": domain.name})
+            )
 
     def lists_of(self, user: int) -> Sequence[tuple[int, str]]:
-        """Return the numbers and names of the lists that a person can choose."""
+        """Return the (ID, name) of the lists that the user can subscribe to."""
         with translated(), self._engine.connect() as connection:
-            return [(row.id, row.name) for row in connection.execute(_LISTS, {"user": user})]
+            return [(row.id, row.name) for row in connection.execute(_SELECT_LISTS, {"user": user})]
 
     def time_zone_of(self, user: int) -> str:
-        """Return the time zone in which a person reads times."""
+        """Return the name of the user's time zone."""
         with translated(), self._engine.connect() as connection:
-            zone: str = connection.execute(_TIME_ZONE, {"user": user}).one().time_zone
+            zone: str = connection.execute(_SELECT_ZONE, {"user": user}).one().time_zone
         return zone
 
     def add(self, user: int, choice: Choice, webhook: str | None = None) -> str | None:
-        """Subscribe a person, by mail or to a webhook; return the webhook's new secret.
+        """Add a subscription. Return the signing secret for a `webhook` URL, None for e-mail.
 
         Raises: NotAllowedNow with the reason.
         """
@@ -237,15 +247,15 @@ class Subscriptions:
         secret = None if webhook is None else new_secret()
         with translated(), self._engine.begin() as connection:
             count_alone(connection, user)
-            values = {
-                **self._values(connection, user, choice),
+            parameters = {
+                **self._parameters(connection, user, choice),
                 "channel": Channel.MAIL if webhook is None else Channel.WEBHOOK,
                 "address": webhook or "",
                 "secret": secret,
                 "token": secrets.token_urlsafe(TOKEN_BYTES),
                 "most": MAX_SUBSCRIPTIONS,
             }
-            if connection.scalar(_ADD, values) is None:
+            if connection.scalar(_INSERT_WITHIN_LIMIT, parameters) is None:
                 sentence = _("You already have {} subscriptions, the maximum.")
                 raise NotAllowedNow(sentence.format(number(MAX_SUBSCRIPTIONS)))
         return secret
@@ -253,69 +263,71 @@ class Subscriptions:
     def change(self, user: int, subscription_id: int, choice: Choice) -> None:
         """Change what is sent, and when. Raises: NotAllowedNow with the reason."""
         with translated(), self._engine.begin() as connection:
-            values = {**self._values(connection, user, choice), "id": subscription_id}
-            _must_exist(connection.scalar(_CHANGE, values))
+            parameters = {**self._parameters(connection, user, choice), "id": subscription_id}
+            _require_found(connection.scalar(_UPDATE_OPTIONS, parameters))
 
     def pause(self, user: int, subscription_id: int) -> None:
-        """Send nothing until it is resumed. What is new in the meantime is sent then."""
+        """Pause a subscription. News accumulates, and is sent after it is resumed."""
         self._set_next(user, subscription_id, None)
 
     def resume(self, user: int, subscription_id: int) -> None:
-        """Continue at the usual time."""
-        chosen = self._own(user, subscription_id)
+        """Resume a paused subscription at its next regular time."""
+        subscription = self._require_owned(user, subscription_id)
         with translated(), self._engine.begin() as connection:
-            following = self._values(connection, user, chosen.choice)["next"]
-        self._set_next(user, subscription_id, following)
+            next_at = self._parameters(connection, user, subscription.choice)["next"]
+        self._set_next(user, subscription_id, next_at)
 
     def delete(self, user: int, subscription_id: int) -> None:
         """Delete a subscription."""
         with translated(), self._engine.begin() as connection:
-            _must_exist(connection.scalar(_DELETE, {"id": subscription_id, "user": user}))
+            _require_found(connection.scalar(_DELETE, {"id": subscription_id, "user": user}))
 
     def test(self, user: int, subscription_id: int) -> None:
-        """Send a message now, with the news of the last week."""
-        self._own(user, subscription_id)
+        """Queue a test notification with the last week's news."""
+        self._require_owned(user, subscription_id)
         with translated(), self._engine.begin() as connection:
             job = put_message(connection, subscription_id, user, is_test=True)
         publish_committed(self._publisher, admit_committed(self._engine, self._window, [job]))
 
     def set_time_zone(self, user: int, zone: str) -> None:
-        """Store a person's time zone, and move their messages to it. Raises: NotAllowedNow."""
+        """Set the user's time zone and reschedule their notifications. Raises: NotAllowedNow."""
         if not is_time_zone(zone):
             raise NotAllowedNow(_("That is not a time zone such as Europe/Berlin."))
         with translated(), self._engine.begin() as connection:
             connection.execute(_SET_ZONE, {"user": user, "zone": zone})
-            for row in connection.execute(_OF_PERSON, {"user": user}).all():
-                following = _next_time(connection, user, _subscription(row).choice)
-                connection.execute(_MOVE, {"id": row.id, "next": following})
+            for row in connection.execute(_SELECT_BY_USER, {"user": user}).all():
+                next_at = _next_time(connection, user, _from_row(row).choice)
+                connection.execute(_RESCHEDULE, {"id": row.id, "next": next_at})
 
     def is_stopped(self, token: str) -> bool:
-        """Return whether the subscription of a link is stopped. Raises: NotFound."""
+        """Return whether an unsubscribe token's subscription is paused. Raises: NotFound."""
         with translated(), self._engine.connect() as connection:
-            found: bool | None = connection.scalar(_BY_TOKEN, _by_token(token))
-        _must_exist(found)
-        return bool(found)
+            is_stopped: bool | None = connection.scalar(
+                _SELECT_IS_STOPPED, _token_parameters(token)
+            )
+        _require_found(is_stopped)
+        return bool(is_stopped)
 
     def stop(self, token: str) -> None:
-        """Stop the subscription of a link in a message. Raises: NotFound."""
+        """Pause the subscription that has this unsubscribe token. Raises: NotFound."""
         with translated(), self._engine.begin() as connection:
-            _must_exist(connection.scalar(_STOP, _by_token(token)))
+            _require_found(connection.scalar(_STOP_BY_TOKEN, _token_parameters(token)))
 
-    def _own(self, user: int, subscription_id: int) -> Subscription:
-        found = next((one for one in self.of(user) if one.id == subscription_id), None)
-        if found is None:
+    def _require_owned(self, user: int, subscription_id: int) -> Subscription:
+        subscription = next((sub for sub in self.of(user) if sub.id == subscription_id), None)
+        if subscription is None:
             raise NotFound("there is no such subscription")
-        return found
+        return subscription
 
-    def _set_next(self, user: int, subscription_id: int, following: datetime | None) -> None:
-        values = {"id": subscription_id, "user": user, "next": following}
+    def _set_next(self, user: int, subscription_id: int, next_at: datetime | None) -> None:
+        parameters = {"id": subscription_id, "user": user, "next": next_at}
         with translated(), self._engine.begin() as connection:
-            _must_exist(connection.scalar(_SET_NEXT, values))
+            _require_found(connection.scalar(_SET_NEXT, parameters))
 
-    def _values(self, connection: Connection, user: int, choice: Choice) -> dict[str, Any]:
-        """Return the columns of a choice. Raises: NotAllowedNow if its list cannot be seen."""
-        asked = {"user": user, "list": choice.list_id}
-        if choice.list_id is not None and not connection.scalar(_IS_VISIBLE, asked):
+    def _parameters(self, connection: Connection, user: int, choice: Choice) -> dict[str, Any]:
+        """Return SQL parameters for `choice`. Raises: NotAllowedNow if its list is not visible."""
+        list_key = {"user": user, "list": choice.list_id}
+        if choice.list_id is not None and not connection.scalar(_SELECT_IS_VISIBLE, list_key):
             raise NotAllowedNow(_("This list does not exist any more."))
         return {
             "user": user,
@@ -329,16 +341,16 @@ class Subscriptions:
 
 
 def _next_time(connection: Connection, user: int, choice: Choice) -> datetime:
-    zone, now = connection.execute(_TIME_ZONE, {"user": user}).one()
+    zone, now = connection.execute(_SELECT_ZONE, {"user": user}).one()
     return next_time(choice.rhythm, now, weekday=choice.weekday, hour=choice.hour, time_zone=zone)
 
 
-def _by_token(token: str) -> dict[str, str | None]:
+def _token_parameters(token: str) -> dict[str, str | None]:
     return {"token": None if "\0" in token else token}  # PostgreSQL refuses NUL
 
 
 def describe_rhythm(choice: Choice) -> str:
-    """Return when messages are sent, such as on Mondays at 8:00."""
+    """Describe when notifications are sent, such as "every Monday at 8:00"."""
     if choice.rhythm is Rhythm.AT_ONCE:
         return _("soon after a check has found something new")
     if choice.rhythm is Rhythm.DAILY:
@@ -346,17 +358,17 @@ def describe_rhythm(choice: Choice) -> str:
     return _("every {} at {}:00").format(DAYS[choice.weekday - 1], choice.hour)
 
 
-def _must_exist(found: object) -> None:
-    if found is None:
+def _require_found(result: object) -> None:
+    if result is None:
         raise NotFound("there is no such subscription")
 
 
-def _subscriptions(connection: Connection, rows: Sequence[Row[Any]]) -> Sequence[Subscription]:
-    news = read_news(connection, [row.id for row in rows if row.is_listening])
-    return [_subscription(row, is_pending=row.id in news and news[row.id].is_owed) for row in rows]
+def _from_rows(connection: Connection, rows: Sequence[Row[Any]]) -> Sequence[Subscription]:
+    facts = read_news(connection, [row.id for row in rows if row.is_listening])
+    return [_from_row(row, is_pending=row.id in facts and facts[row.id].is_owed) for row in rows]
 
 
-def _subscription(row: Row[Any], *, is_pending: bool = False) -> Subscription:
+def _from_row(row: Row[Any], *, is_pending: bool = False) -> Subscription:
     return Subscription(
         id=row.id,
         user_id=row.user_id,

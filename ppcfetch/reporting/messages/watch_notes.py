@@ -1,4 +1,9 @@
-"""What a notification says once about watches: that they are late, large or dearer."""
+"""Write a notification's sentences about the status of the user's watches, for `finding`.
+
+A *watch* has a domain's ads checked regularly, which may cost paid searches. The table
+`watch_notices` records when checks stop, slow down, resume or become more expensive, and when a
+large domain's first check is postponed or needs the user's consent. Each row is reported once.
+"""
 
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
@@ -16,7 +21,9 @@ from ppcfetch.tracking.shares.consent import FirstCheck, describe_searches, read
 from ppcfetch.tracking.shares.watch_cost import describe_growth
 from ppcfetch.words import _, number, plural
 
-_UNTOLD = text(f"""
+# Skips cost increases from before the subscription was created, and problems that had ended by
+# then.
+_SELECT_UNREPORTED = text(f"""
 SELECT domain, kind, payer, since, position, coalesce(reason, '') AS reason, chosen_interval
 FROM subscriptions JOIN watch_notices USING (user_id)
 WHERE id = :id AND position > told_notice AND (kind <> 'cost' OR since > created_at)
@@ -24,33 +31,33 @@ WHERE id = :id AND position > told_notice AND (kind <> 'cost' OR since > created
 ORDER BY since, domain
 """)  # noqa: S608 -- our own text
 
-_COVERS = text(f"""
+_SELECT_IS_COVERED = text(f"""
 SELECT {covers_brand("CAST(:domain AS text)")} FROM subscriptions WHERE id = :id
 """)  # noqa: S608 -- our own text
 
 
 @dataclass(frozen=True, slots=True)
 class WatchNotes:
-    """What a subscription has not been told about its watches."""
+    """The unreported status changes of a subscription's watches."""
 
     sentences: Sequence[str] = ()
     subject: str = ""
-    """For a notification that has nothing else to say."""
+    """The subject line to use if the notification has no other news."""
     late: Collection[DomainName] = ()
     position: int = 0
-    """Of the last row of `watch_notices` that the sentences cover."""
+    """The serial number of the last `watch_notices` row that the sentences cover."""
     partly_read: Collection[DomainName] = ()
-    """The domains whose first check waits for an agreement or for searches."""
+    """The domains whose first check waits for the user's consent or for available searches."""
     is_warning: bool = False
-    """Whether a watch is late for another reason than a longer interval."""
+    """Whether a watch is overdue, rather than merely moved to a longer interval."""
 
 
 def read_watch_notes(connection: Connection, subscription_id: int, user_id: int) -> WatchNotes:
-    """Return the sentences for a subscription's next notification, the worst first."""
-    rows = connection.execute(_UNTOLD, {"id": subscription_id}).all()
+    """Return the sentences for a subscription's next notification, the most serious first."""
+    rows = connection.execute(_SELECT_UNREPORTED, {"id": subscription_id}).all()
     if not rows:
         return WatchNotes()
-    every = [
+    notices = [
         WatchNotice(
             DomainName(row.domain),
             Concern(row.kind),
@@ -61,73 +68,85 @@ def read_watch_notes(connection: Connection, subscription_id: int, user_id: int)
         )
         for row in rows
     ]
-    late = {one.domain: one for one in every if one.kind is Concern.SLOWED}
-    late |= {one.domain: one for one in every if one.kind is Concern.STOPPED}
-    resumed = [one for one in every if one.kind is Concern.RESUMED]
+    late = {notice.domain: notice for notice in notices if notice.kind is Concern.SLOWED}
+    late |= {notice.domain: notice for notice in notices if notice.kind is Concern.STOPPED}
+    resumed = [notice for notice in notices if notice.kind is Concern.RESUMED]
     is_covered = partial(_is_covered, connection, subscription_id)
-    stoppages = explain_late(connection, user_id, [*late.values(), *resumed], is_covered)
+    lags = explain_late(connection, user_id, [*late.values(), *resumed], is_covered)
     sentences = [
-        f"{one.opening} {', '.join(map(isolate, one.titles.values()))}{one.more}. {one.reason}"
-        for one in stoppages
+        f"{lag.opening} {', '.join(map(isolate, lag.titles.values()))}{lag.more}. {lag.reason}"
+        for lag in lags
     ]
-    grown = describe_growth(connection, [one.domain for one in every if one.kind is Concern.COST])
-    postponed = [one.domain for one in every if one.kind is Concern.POSTPONED]
-    # Release 0.12.0 also notes postponed monthly checks, which are not sent.
+    cost_note = describe_growth(
+        connection, [notice.domain for notice in notices if notice.kind is Concern.COST]
+    )
+    postponed = [notice.domain for notice in notices if notice.kind is Concern.POSTPONED]
+    # Keep only first checks: release 0.12.0 also recorded postponed monthly checks.
     postponed = [check.domain for check in read_first_checks(connection, postponed)]
-    subject = _("Watching has become dearer") if grown else _("A full check is postponed")
-    asked = read_first_checks(
-        connection, [one.domain for one in every if one.kind is Concern.ASKING]
+    # Each later assignment overrides the subject with a more important topic.
+    subject = _("Watching has become dearer") if cost_note else _("A full check is postponed")
+    need_consent = read_first_checks(
+        connection, [notice.domain for notice in notices if notice.kind is Concern.ASKING]
     )
     subject = _("Checks have resumed") if resumed else subject
-    subject = _("A large domain needs your agreement") if asked else subject
-    slowed = sum(stoppage.count for stoppage in stoppages if stoppage.interval)
+    subject = _("A large domain needs your agreement") if need_consent else subject
+    slowed = sum(lag.count for lag in lags if lag.interval)
     if overdue := len(late) - slowed:
         subject = plural(
             overdue, "{} watch is not checked on time", "{} watches are not checked on time"
         )
     elif slowed:
         subject = plural(slowed, "{} watch has a new interval", "{} watches have a new interval")
-    failed = [notice for notice in every if notice.kind is Concern.ASKING and notice.reason]
+    failed = [notice for notice in notices if notice.kind is Concern.ASKING and notice.reason]
     sentences += [
-        f"{_name(connection, [notice.domain])}: {notice.reason}" for notice in failed[:MAX_NAMES]
+        f"{_join_titles(connection, [notice.domain])}: {notice.reason}"
+        for notice in failed[:MAX_NAMES]
     ]
     sentences += filter(
         None,
-        (_describe_asked(connection, asked), grown, _describe_postponed(connection, postponed)),
+        (
+            _describe_consent(connection, need_consent),
+            cost_note,
+            _describe_postponed(connection, postponed),
+        ),
     )
     position = max(row.position for row in rows)
-    partly_read = [*(check.domain for check in asked), *postponed]
+    partly_read = [*(check.domain for check in need_consent), *postponed]
     return WatchNotes(sentences, subject, late, position, partly_read, is_warning=overdue > 0)
 
 
 def _is_covered(connection: Connection, subscription_id: int, domain: DomainName) -> bool:
-    """Return whether a subscription may name a domain. One list's may go to a client."""
-    return bool(connection.scalar(_COVERS, {"id": subscription_id, "domain": domain.name}))
+    """Return whether a domain may be named. A list's notifications may go to an outside client."""
+    return bool(
+        connection.scalar(_SELECT_IS_COVERED, {"id": subscription_id, "domain": domain.name})
+    )
 
 
-def _describe_asked(connection: Connection, asked: Sequence[FirstCheck]) -> str:
-    if not asked:
+def _describe_consent(connection: Connection, checks: Sequence[FirstCheck]) -> str:
+    if not checks:
         return ""
-    words = _(
+    template = _(
         "Only the newest ads of {} are checked. Reading all costs {}. Until you agree in your"
         " inbox, each check reads 100 ads for one search, and you get no chart, offers or"
         " takedowns."
     )
-    return words.format(_name(connection, [one.domain for one in asked]), describe_searches(asked))
+    return template.format(
+        _join_titles(connection, [check.domain for check in checks]), describe_searches(checks)
+    )
 
 
 def _describe_postponed(connection: Connection, domains: Sequence[DomainName]) -> str:
     if not domains:
         return ""
-    words = _(
+    template = _(
         "The full check of {} is postponed: it does not fit the watcher’s share or allowance."
         " Until it has been read whole, it has no chart, offers or takedowns. You can start the"
         " full check on its page."
     )
-    return words.format(_name(connection, domains))
+    return template.format(_join_titles(connection, domains))
 
 
-def _name(connection: Connection, domains: Sequence[DomainName]) -> str:
+def _join_titles(connection: Connection, domains: Sequence[DomainName]) -> str:
     names = ", ".join(map(isolate, read_titles(connection, domains[:MAX_NAMES]).values()))
     if more := len(domains[MAX_NAMES:]):
         names += _(" and {} more").format(number(more))

@@ -1,6 +1,8 @@
-"""Post signed messages to addresses that people enter, and never into a private network.
+"""Post signed notifications to webhook URLs that users supply.
 
-Signatures follow https://www.standardwebhooks.com, so receivers can check them with its libraries.
+To prevent server-side request forgery, only public HTTPS hosts are contacted, unless the operator
+allows a private network. Signatures follow https://www.standardwebhooks.com, so receivers can
+verify them with that standard's libraries.
 """
 
 import hmac
@@ -24,7 +26,7 @@ from ppcfetch.reporting.messages.chat import Service, service_of
 from ppcfetch.words import plain
 
 DEADLINE = timedelta(seconds=15)
-"""For looking up the name, connecting, sending and the answer together."""
+"""The total time allowed for DNS resolution, connecting, sending and reading the response."""
 MAX_ANSWER_BYTES = 64 * 1024
 MAX_URL_LENGTH = 2_000
 MAX_REASON_LENGTH = 200
@@ -33,7 +35,7 @@ MIN_SECRET_LENGTH = 6
 SECRET_BYTES = 24
 SECRET_PREFIX = "whsec_"  # noqa: S105 -- the beginning of every secret
 
-_PASSING = frozenset(
+_RETRYABLE_STATUSES = frozenset(
     {
         HTTPStatus.NOT_FOUND,  # as during a deployment
         HTTPStatus.REQUEST_TIMEOUT,
@@ -42,44 +44,43 @@ _PASSING = frozenset(
         HTTPStatus.TOO_MANY_REQUESTS,
     }
 )
-"""Refusals that may pass."""
-_HOSTED = frozenset({Service.SLACK, Service.TEAMS, Service.DISCORD, Service.GOOGLE_CHAT})
-"""They answer 404 for a webhook that was deleted."""
-_TRANSLATED = IPv6Network("64:ff9b::/96")
+_HOSTED_SERVICES = frozenset({Service.SLACK, Service.TEAMS, Service.DISCORD, Service.GOOGLE_CHAT})
+"""For these services, 404 is permanent: it means that the webhook was deleted."""
+_NAT64_NETWORK = IPv6Network("64:ff9b::/96")
 """IPv6 addresses that lead to the IPv4 address in their last bytes."""
 
 _LOOPBACK = (IPv4Address("127.0.0.1"), IPv6Address("::1"))
 _GLOBAL_UNICAST = IPv6Network("2000::/3")
-_KEY_IN_PATH = re.compile(r"[^/]{16,}")
-_VALUE_IN_QUERY = re.compile(r"(?<==)[^&]+|(?<![^&])[^&=]+(?![^&])")
+_PATH_KEY_PATTERN = re.compile(r"[^/]{16,}")
+_QUERY_VALUE_PATTERN = re.compile(r"(?<==)[^&]+|(?<![^&])[^&=]+(?![^&])")
 
 Network = IPv4Network | IPv6Network
 
 
 @dataclass(frozen=True, slots=True)
 class Webhook:
-    """Where messages are posted, and the secret that signs them."""
+    """A webhook's URL, and the secret that signs requests to it."""
 
     url: str = field(repr=False)
-    """It may contain credentials anywhere, so only its host is ever named."""
+    """Any part of the URL may be a credential, so error messages name only the host."""
     secret: str = field(repr=False)
     networks: Sequence[Network] = ()
     """Private networks that may be reached, also without TLS."""
 
     @property
     def host(self) -> str:
-        """The name of the server."""
+        """The URL's host name."""
         return urlsplit(self.url).hostname or ""
 
     def may_reach(self, address: IPv4Address | IPv6Address) -> bool:
-        """Return whether an address of that server may be connected."""
+        """Return whether connecting to this IP address of the host is allowed."""
         return any(address in network for network in self.networks) or (
             self.url.lower().startswith("https:") and is_public(address)
         )
 
     @property
     def is_out_of_reach(self) -> bool:
-        """Whether the URL alone, without a look-up of its name, shows that nothing is sent."""
+        """Whether the URL is certain to be refused, as far as is known without a DNS lookup."""
         is_local = self.host.rstrip(".").rpartition(".")[2] == "localhost"
         try:
             addresses = _LOOPBACK if is_local else [ip_address(self.host)]
@@ -94,37 +95,37 @@ def new_secret() -> str:
 
 
 def is_webhook(url: str) -> bool:
-    """Return whether this can be the address of a webhook."""
+    """Return whether `url` is a well-formed HTTP or HTTPS URL of acceptable length."""
     try:
         parts = urlsplit(url)
-        has_place = bool(parts.hostname) and parts.port != 0
+        has_host = bool(parts.hostname) and parts.port != 0
     except ValueError:
         return False
-    is_plain = url.isascii() and url.isprintable() and " " not in url and "\\" not in url
+    is_clean = url.isascii() and url.isprintable() and " " not in url and "\\" not in url
     return (
-        has_place and is_plain and parts.scheme in {"https", "http"} and len(url) <= MAX_URL_LENGTH
+        has_host and is_clean and parts.scheme in {"https", "http"} and len(url) <= MAX_URL_LENGTH
     )
 
 
 def masked(url: str) -> str:
-    """Return an address for its owner to recognize, without the login and the keys in it."""
+    """Return the URL for display, with `***` for its login, long path segments and query values."""
     parts = urlsplit(url)
-    _, at, place = parts.netloc.rpartition("@")
+    _, at, host = parts.netloc.rpartition("@")
     return parts._replace(
-        netloc=f"***@{place}" if at else place,
-        path=_KEY_IN_PATH.sub("***", parts.path),
-        query=_VALUE_IN_QUERY.sub("***", parts.query),
+        netloc=f"***@{host}" if at else host,
+        path=_PATH_KEY_PATTERN.sub("***", parts.path),
+        query=_QUERY_VALUE_PATTERN.sub("***", parts.query),
     ).geturl()
 
 
 def is_public(address: IPv4Address | IPv6Address) -> bool:
-    """Return whether an address belongs to the public internet."""
+    """Return whether an IP address is public. IPv4 embedded in IPv6 is judged as IPv4."""
     if isinstance(address, IPv6Address):
-        inner = address.ipv4_mapped or address.sixtofour or (address.teredo or (None, None))[1]
-        if address in _TRANSLATED:
-            inner = IPv4Address(address.packed[-4:])
-        if inner is not None:
-            return is_public(inner)
+        ipv4 = address.ipv4_mapped or address.sixtofour or (address.teredo or (None, None))[1]
+        if address in _NAT64_NETWORK:
+            ipv4 = IPv4Address(address.packed[-4:])
+        if ipv4 is not None:
+            return is_public(ipv4)
         if address not in _GLOBAL_UNICAST:
             return False
     return address.is_global and not address.is_multicast
@@ -138,9 +139,9 @@ def sign(secret: str, message_id: str, timestamp: int, body: bytes) -> str:
 
 
 def post(webhook: Webhook, body: bytes, *, message_id: str, within: timedelta = DEADLINE) -> None:
-    """Post a message as JSON. Redirects are not followed.
+    """Sign and post a JSON body, with the timeout `within`. Redirects are not followed.
 
-    Raises: MessageRefused if trying again does not help; MessageNotSent if it may.
+    Raises: MessageRefused for a permanent failure; MessageNotSent if a retry may succeed.
     """
     timestamp = int(time.time())
     headers = {
@@ -159,10 +160,12 @@ def send_json(
     allow: Callable[[IPv4Address | IPv6Address], bool] | None,
     headers: Mapping[str, str] | None = None,
 ) -> None:
-    """Post a message or an alarm. `allow` is None only for an address that an operator has set.
+    """Post the JSON of a notification or an operator alarm.
 
-    Raises: MessageRefused if trying again does not help; MessageNotSent if it may, with the delay
-    that the receiver asks for. Both quote its reason, and nothing of the address but the host.
+    `allow` approves each IP address. Pass None only for a URL that an operator has configured.
+
+    Raises: MessageRefused for a permanent failure; MessageNotSent, with any Retry-After delay, if a
+    retry may succeed. Both quote the receiver's error, and reveal only the host of the URL.
     """
     parts = urlsplit(url)
     if service_of(url) is Service.DISCORD and "wait=" not in parts.query:
@@ -184,11 +187,11 @@ def send_json(
         ) from None
     except http.RequestFailed as failure:
         raise MessageNotSent(f"{parts.hostname}: {failure}") from None
-    _judge(url, response)
+    _raise_for_status(url, response)
 
 
-def _judge(url: str, response: http.Response) -> None:
-    """Raise unless the status says that the message was received."""
+def _raise_for_status(url: str, response: http.Response) -> None:
+    """Raise MessageRefused (permanent) or MessageNotSent (retryable) unless the status is 2xx."""
     host, status = urlsplit(url).hostname, response.status
     if HTTPStatus.OK <= status < HTTPStatus.MULTIPLE_CHOICES:
         return
@@ -197,33 +200,39 @@ def _judge(url: str, response: http.Response) -> None:
             f"{host} redirects to another address (status {status}); enter that one instead"
         )
     problem = f"{host} answered with status {status}"
-    if reason := _without_secrets(_reason(response.body), url):
+    if reason := _redact(_error_text(response.body), url):
         problem += f": “{reason}”"
-    is_deleted = status == HTTPStatus.NOT_FOUND and service_of(url) in _HOSTED
-    if is_deleted or (status < HTTPStatus.INTERNAL_SERVER_ERROR and status not in _PASSING):
+    is_deleted = status == HTTPStatus.NOT_FOUND and service_of(url) in _HOSTED_SERVICES
+    if is_deleted or (
+        status < HTTPStatus.INTERNAL_SERVER_ERROR and status not in _RETRYABLE_STATUSES
+    ):
         raise MessageRefused(problem)
-    asked = response.headers.get("retry-after")
+    header = response.headers.get("retry-after")
     raise MessageNotSent(
-        problem, retry_after=retry_after(asked, now=datetime.now(UTC), longest=MAX_RETRY_AFTER)
+        problem, retry_after=retry_after(header, now=datetime.now(UTC), longest=MAX_RETRY_AFTER)
     )
 
 
-def _reason(body: bytes) -> str:
-    """Return what a response says: the message in its JSON, or its text unless that is a page."""
+def _error_text(body: bytes) -> str:
+    """Extract the error message from a JSON or plain-text response; "" for an HTML page."""
     text = body.decode(errors="replace").strip()
     with suppress(ValueError, RecursionError):
         match json.loads(text):
-            case {"error": {"message": str(said)}} | {"message": str(said)} | {"error": str(said)}:
-                return said.encode(errors="replace").decode()
+            case (
+                {"error": {"message": str(error)}} | {"message": str(error)} | {"error": str(error)}
+            ):
+                return error.encode(errors="replace").decode()
     return "" if text.startswith("<") else text
 
 
-def _without_secrets(reason: str, url: str) -> str:
-    """Return one short line. Servers like to repeat the address, any part of which may be a key."""
+def _redact(reason: str, url: str) -> str:
+    """Shorten an error to one line without parts of the URL, which may be secret keys."""
     parts = urlsplit(url)
     pieces = re.split("[/&=]", f"{parts.path}/{parts.query}/{parts.username or ''}")
-    secret = {one for one in pieces if len(one) >= MIN_SECRET_LENGTH}
-    secret |= {one for one in (parts.path, parts.query, parts.password or "") if one.strip("/")}
-    for piece in sorted(secret | {*map(unquote, secret)}, key=len, reverse=True):
+    sensitive = {part for part in pieces if len(part) >= MIN_SECRET_LENGTH}
+    sensitive |= {
+        part for part in (parts.path, parts.query, parts.password or "") if part.strip("/")
+    }
+    for piece in sorted(sensitive | {*map(unquote, sensitive)}, key=len, reverse=True):
         reason = reason.replace(piece, "…")
     return plain(" ".join(reason.split()), MAX_REASON_LENGTH)

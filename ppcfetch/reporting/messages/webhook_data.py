@@ -1,4 +1,9 @@
-"""The news of a notification as JSON, for the programs behind webhooks."""
+"""Build the structured JSON that webhooks receive alongside a notification's text.
+
+`finding` requests one object per domain with news, and one per finding of a brand alert. Most
+arrays are cut to `MAX_NAMES` entries, with a `more_*` field that counts the remainder. A *wording*
+is a text that ads share, and a *move* is a change to a phrase or offer, such as a price cut.
+"""
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
@@ -25,10 +30,12 @@ from ppcfetch.tracking.news.words.descriptions import describe, quote
 from ppcfetch.tracking.watches.news import DomainStatus
 from ppcfetch.words import plain
 
-_WORDINGS = "new_wordings"
-_OF_THEIR_OWN = frozenset({_WORDINGS, "new_ads", "new_advertisers", "lost_ads", "gone_quiet"})
-"""Fields with a shape of their own. Every other field lists its events in one way."""
-_ARRIVALS = frozenset({Kind.ADVERTISER_ACTIVE, Kind.ADVERTISER_QUIET})
+_WORDINGS_FIELD = "new_wordings"
+_CUSTOM_FIELDS = frozenset(
+    {_WORDINGS_FIELD, "new_ads", "new_advertisers", "lost_ads", "gone_quiet"}
+)
+"""The fields that `_domain_data` builds. Other event fields are arrays of `_event_data` objects."""
+_ADVERTISER_KINDS = frozenset({Kind.ADVERTISER_ACTIVE, Kind.ADVERTISER_QUIET})
 
 
 def read_domains_data(
@@ -39,33 +46,39 @@ def read_domains_data(
     *,
     standing: Mapping[DomainName, Sequence[Payer]],
 ) -> tuple[Mapping[str, Any], ...]:
-    """Return the facts about each domain, from its events as they are stored.
+    """Return a JSON object for each domain in `statuses`, built from its unmerged events.
 
-    `standing` are the advertisers that the notification introduces, although they are not new.
+    `viewer` is the subscriber's user ID. `standing` has the existing advertisers to introduce for
+    domains that are new to the subscription.
     """
     domains = {status.domain for status in statuses}
-    ranked = rank(one for one in events if one.domain in domains)
-    named = {
-        (one.domain.name, one.advertiser_id)
-        for one in ranked
-        if one.advertiser_id and (one.kind in _ARRIVALS or is_warning(one))
+    ranked = rank(event for event in events if event.domain in domains)
+    advertiser_keys = {
+        (event.domain.name, event.advertiser_id)
+        for event in ranked
+        if event.advertiser_id and (event.kind in _ADVERTISER_KINDS or is_warning(event))
     }
-    payers = {
-        (domain, payer.advertiser_id): payer
-        for domain, payer in read_chosen_payers(connection, list(named), viewer, with_quiet=True)
+    advertisers = {
+        (domain, advertiser.advertiser_id): advertiser
+        for domain, advertiser in read_chosen_payers(
+            connection, list(advertiser_keys), viewer, with_quiet=True
+        )
     }
-    wordings, by_domain = _read_wordings(connection, ranked), group(ranked, lambda one: one.domain)
-    listed = _read_listed(connection, ranked, domains)
+    wordings, by_domain = (
+        _read_wordings(connection, ranked),
+        group(ranked, lambda event: event.domain),
+    )
+    event_fields = _read_event_fields(connection, ranked, domains)
     return tuple(
         {
             **_domain_data(
                 status,
                 by_domain.get(status.domain, ()),
-                payers,
+                advertisers,
                 wordings.get(status.domain.name, ()),
                 standing=standing.get(status.domain, ()),
             ),
-            **listed[status.domain],
+            **event_fields[status.domain],
         }
         for status in statuses
     )
@@ -74,36 +87,38 @@ def read_domains_data(
 def _domain_data(
     status: DomainStatus,
     events: Sequence[Event],
-    payers: Mapping[tuple[DomainName, str], Payer],
+    accounts: Mapping[tuple[DomainName, str], Payer],
     wordings: Sequence[Mapping[str, Any]],
     *,
     standing: Sequence[Payer],
 ) -> Mapping[str, Any]:
     def of_kind(kind: Kind) -> Sequence[Event]:
-        return [one for one in events if one.kind is kind]
+        return [event for event in events if event.kind is kind]
 
-    def advertisers(some: Iterable[Event]) -> list[dict[str, Any]]:
-        keys = dict.fromkeys((one.domain, one.advertiser_id or "") for one in some)
-        return advertisers_data([payers[key] for key in keys if key in payers])
+    def advertisers(selected: Iterable[Event]) -> list[dict[str, Any]]:
+        keys = dict.fromkeys((event.domain, event.advertiser_id or "") for event in selected)
+        return advertisers_data([accounts[key] for key in keys if key in accounts])
 
-    came = {one.advertiser_id: one for one in of_kind(Kind.ADVERTISER_ACTIVE)}
-    others = (one for one in of_kind(Kind.NEW_ADS) if one.advertiser_id not in came)
-    introduced = (standing_event(status.domain, one, RECORDS_BEGIN) for one in standing)
+    arrivals = {event.advertiser_id: event for event in of_kind(Kind.ADVERTISER_ACTIVE)}
+    other_new_ads = (
+        event for event in of_kind(Kind.NEW_ADS) if event.advertiser_id not in arrivals
+    )
+    introduced = (standing_event(status.domain, account, RECORDS_BEGIN) for account in standing)
     return {
         "domain": status.domain.name,
         "advertiser_id": status.domain.advertiser_id,
         "is_warning": any(map(is_warning, (*events, *introduced))),
         "checked_at": status.checked_at and status.checked_at.isoformat(),
-        "new_ads": sum(one.new_ads for one in events),
+        "new_ads": sum(event.new_ads for event in events),
         "running_ads": status.running_ads,
         "active_ads": status.active,
-        "new_advertisers": advertisers(came.values()),
+        "new_advertisers": advertisers(arrivals.values()),
         "new_wordings": wordings[:MAX_NAMES],
         "more_wordings": len(wordings[MAX_NAMES:]),
-        "returned": [key for key, one in came.items() if one.away_since],
-        "others_with_new_ads": advertisers(filter(is_warning, others)),
-        "lost_ads": max((one.ads for one in of_kind(Kind.TAKEN_DOWN)), default=0),
-        "read_ads": next((one.read_ads for one in events if one.read_ads is not None), None),
+        "returned": [key for key, event in arrivals.items() if event.away_since],
+        "others_with_new_ads": advertisers(filter(is_warning, other_new_ads)),
+        "lost_ads": max((event.ads for event in of_kind(Kind.TAKEN_DOWN)), default=0),
+        "read_ads": next((event.read_ads for event in events if event.read_ads is not None), None),
         "standing": advertisers_data(standing[:MAX_NAMES]),
         "more_standing": len(standing[MAX_NAMES:]),
         "gone_quiet": advertisers(of_kind(Kind.ADVERTISER_QUIET)),
@@ -111,20 +126,23 @@ def _domain_data(
     }
 
 
-def _read_listed(
+def _read_event_fields(
     connection: Connection, events: Sequence[Event], domains: Iterable[DomainName]
 ) -> Mapping[DomainName, Mapping[str, Any]]:
-    """Return each domain's fields that list events, each with a count of those that are cut."""
-    fields = sorted({row.webhook_field for row in NEWS.values()} - _OF_THEIR_OWN - {""})
-    found = group(events, lambda one: (one.domain, one.row.webhook_field))
-    every = {(one, field): found.get((one, field), []) for one in domains for field in fields}
-    first = [one for own in every.values() for one in own[:MAX_NAMES]]
-    detailed = iter(with_details(connection, first))
-    listed: dict[DomainName, dict[str, Any]] = defaultdict(dict)
-    for (domain, field), own in every.items():
-        listed[domain][field] = [_event_data(next(detailed)) for _ in own[:MAX_NAMES]]
-        listed[domain][f"more_{field}"] = len(own[MAX_NAMES:])
-    return listed
+    """Return each domain's generic event arrays, with their `more_*` counts."""
+    fields = sorted({row.webhook_field for row in NEWS.values()} - _CUSTOM_FIELDS - {""})
+    grouped = group(events, lambda event: (event.domain, event.row.webhook_field))
+    by_field = {
+        (domain, field): grouped.get((domain, field), []) for domain in domains for field in fields
+    }
+    included = [event for matches in by_field.values() for event in matches[:MAX_NAMES]]
+    # Load all details in one batch. The loop below consumes them in the same order.
+    detailed = iter(with_details(connection, included))
+    result: dict[DomainName, dict[str, Any]] = defaultdict(dict)
+    for (domain, field), matches in by_field.items():
+        result[domain][field] = [_event_data(next(detailed)) for _ in matches[:MAX_NAMES]]
+        result[domain][f"more_{field}"] = len(matches[MAX_NAMES:])
+    return result
 
 
 def _event_data(event: Event) -> Mapping[str, Any]:
@@ -143,34 +161,34 @@ def _read_wordings(
     connection: Connection, events: Sequence[Event]
 ) -> Mapping[str, Sequence[Mapping[str, Any]]]:
     """Return the new and changed wordings of each domain, with what they have replaced."""
-    worded = with_details(
-        connection, [one for one in events if one.row.webhook_field == _WORDINGS], SHOWN
+    detailed = with_details(
+        connection, [event for event in events if event.row.webhook_field == _WORDINGS_FIELD], SHOWN
     )
-    by_domain = group((one for one in worded if one.shown), lambda one: one.domain.name)
+    by_domain = group((event for event in detailed if event.shown), lambda event: event.domain.name)
     return {
         name: [
             {
-                "text": one.phrase or quote(SameAds(tuple(one.shown)).face),
-                "replaces": _replaced(one),
-                "ads": len(one.shown),
-                "move": one.move and one.move.kind.value,
-                "sentence": str(describe(one)),
+                "text": event.phrase or quote(SameAds(tuple(event.shown)).face),
+                "replaces": _replaced_text(event),
+                "ads": len(event.shown),
+                "move": event.move and event.move.kind.value,
+                "sentence": str(describe(event)),
             }
-            for one in own
+            for event in domain_events
         ]
-        for name, own in by_domain.items()
+        for name, domain_events in by_domain.items()
     }
 
 
-def _replaced(event: Event) -> str | None:
-    """Return the words before a change, unless those are still shown beside the new ones."""
+def _replaced_text(event: Event) -> str | None:
+    """Return the ad text before a change, or None if there is none or it is still advertised."""
     if event.move and event.move.kind is MoveKind.ALSO_ADVERTISED:
         return None
     return event.old_phrase or quote(event.old) or None
 
 
 def finding_data(news: BrandNews) -> Mapping[str, Any]:
-    """Return the facts about one finding of a brand alert."""
+    """Return the JSON object for an advertiser or domain that a brand alert has found."""
     advertiser = news.target.advertiser_id
     return {
         "brand": news.domain.name,
@@ -189,13 +207,13 @@ def finding_data(news: BrandNews) -> Mapping[str, Any]:
 
 
 def advertisers_data(found: Sequence[Payer]) -> list[dict[str, Any]]:
-    """Return the facts about some advertisers of a domain."""
+    """Return a JSON object per advertiser. `account` is its relation to the domain's owner."""
     return [
         {
-            "id": one.advertiser_id,
-            "name": plain(one.name) or None,
-            "account": one.verdict or "unknown",
-            "active_ads": one.figures.active,
+            "id": advertiser.advertiser_id,
+            "name": plain(advertiser.name) or None,
+            "account": advertiser.verdict or "unknown",
+            "active_ads": advertiser.figures.active,
         }
-        for one in found
+        for advertiser in found
     ]

@@ -1,6 +1,8 @@
-"""Write a notice as plain text, as HTML for mail, and as JSON for webhooks.
+"""Render a notification's content (a `Notice`) as plain text, e-mail HTML or webhook JSON.
 
-All three say the same. The HTML loads nothing and needs no styles of a mail program.
+`delivery` calls these functions just before sending. All formats carry the same news: the opening
+sentence (the *lead*), then a section per domain list. The HTML loads no external resources and does
+not depend on the mail client's styles.
 """
 
 from collections.abc import Sequence
@@ -15,51 +17,55 @@ from ppcfetch.reporting.messages.notice import Link, Notice, Row, RunningAds, Se
 from ppcfetch.words import _, number
 
 WIDTH = 72
-_WHOLE_WORDS: dict[str, Any] = {"break_long_words": False, "break_on_hyphens": False}
+_WRAP_OPTIONS: dict[str, Any] = {"break_long_words": False, "break_on_hyphens": False}
 
 
 @dataclass(frozen=True, slots=True)
 class Places:
-    """Where links lead."""
+    """The URLs that a notification links to."""
 
     site: str
-    """The address of the site, without a slash at its end."""
+    """The site's base URL, without a trailing slash."""
     stop: str
-    """The page that stops these messages, which works without signing in."""
+    """The unsubscribe URL, which works without signing in."""
     overview: str = "/watch"
-    """The path of the page with all domains of the message."""
+    """The path of the page that lists all the subscription's domains."""
 
     @property
     def change(self) -> str:
-        """The page where people change their messages."""
+        """The URL of the notification settings."""
         return f"{self.site}/messages"
 
 
 def write_text(notice: Notice, places: Places) -> str:
-    """Return a message as plain text."""
-    parts = [_fill(_sentence(notice)) + _below(notice.evidence)]
+    """Return the plain-text body of the e-mail."""
+    parts = [_wrap(_lead_sentence(notice)) + _quote_block(notice.evidence)]
     if notice.ad:
-        said = filter(None, (notice.ad.headline, notice.ad.description))
-        parts.append("\n".join(indent(_fill(words, WIDTH - 4), "    ") for words in said))
+        ad_texts = filter(None, (notice.ad.headline, notice.ad.description))
+        parts.append("\n".join(indent(_wrap(text, WIDTH - 4), "    ") for text in ad_texts))
     parts.append(_links_as_text(notice.links, places))
-    for title, own in groupby(_lines(notice), lambda line: line.heading):
-        lines = map(_line_as_text, own)
+    for title, section_lines in groupby(_body_lines(notice), lambda line: line.heading):
+        lines = map(_line_as_text, section_lines)
         parts += [f"\n{title}\n{'=' * min(len(title), WIDTH)}" if title else "", "\n".join(lines)]
-    parts.append(_running_as_text(notice))
+    parts.append(_running_ads_as_text(notice))
     parts.append(_links_as_text(_closing_links(notice), places))
-    parts += map(_fill, notice.notes)
+    parts += map(_wrap, notice.notes)
     change, stop = _("Change this"), _("Stop these notifications")
-    parts.append(f"-- \n{_fill(notice.reason)}\n{change}: {places.change}\n{stop}: {places.stop}")
+    parts.append(f"-- \n{_wrap(notice.reason)}\n{change}: {places.change}\n{stop}: {places.stop}")
     return "\n\n".join(filter(None, parts)) + "\n"
 
 
 def write_html(notice: Notice, places: Places) -> str:
-    """Return a message as HTML."""
+    """Return the HTML body of the e-mail."""
     return render(
         "notice.html",
         subject=notice.subject,
         notice=notice,
-        sections=[one for one in map(_after_lead, _sections(notice)) if one.news or one.shared],
+        sections=[
+            section
+            for section in map(_without_lead, _sections(notice))
+            if section.news or section.shared
+        ],
         closing_links=_closing_links(notice),
         places=places,
         number=number,
@@ -70,72 +76,76 @@ def write_html(notice: Notice, places: Places) -> str:
 def write_json(
     notice: Notice, places: Places, host: str, service: chat.Service | None = None
 ) -> bytes:
-    """Return a message as a chat takes it, or with text and data for any other receiver.
+    """Return a webhook's body: a chat service's own format, or else text plus structured data.
 
-    Without a service, the host decides.
+    If `service` is None, it is detected from `host`.
     """
-    every = (*notice.links, *_closing_links(notice))
-    links = [(link.words, f"{places.site}{link.path}") for link in every]
-    rest = places.site + (notice.path or places.overview)
-    message = chat.ChatMessage(_sentence(notice), (), notice.notes, links, rest, _lines(notice))
-    text = [*map(chat.inert, message.paragraphs), *(f"{words}: {url}" for words, url in links)]
+    all_links = (*notice.links, *_closing_links(notice))
+    links = [(link.words, f"{places.site}{link.path}") for link in all_links]
+    more_url = places.site + (notice.path or places.overview)
+    message = chat.ChatMessage(
+        _lead_sentence(notice), (), notice.notes, links, more_url, _body_lines(notice)
+    )
+    text = [*map(chat.inert, message.paragraphs), *(f"{label}: {url}" for label, url in links)]
     data: dict[str, object] = {
         "text": "\n".join(text),
-        "links": [{"text": words, "url": url} for words, url in links],
+        "links": [{"text": label, "url": url} for label, url in links],
         "domains": notice.data,
         **({"findings": notice.findings} if notice.findings else {}),
         **({"list": notice.subscribed_list} if notice.subscribed_list else {}),
     }
     if notice.more_data:
-        api = places.site + notice.more_data["api_url"]
-        data["more"] = {**notice.more_data, "url": rest, "api_url": api}
+        api_url = places.site + notice.more_data["api_url"]
+        data["more"] = {**notice.more_data, "url": more_url, "api_url": api_url}
     return chat.write_body(service or chat.service_of(f"//{host}"), message, data)
 
 
-def _sentence(notice: Notice) -> str:
+def _lead_sentence(notice: Notice) -> str:
     sentence = f"{notice.lead} {notice.name}." if notice.name else notice.lead
     return f"[{notice.list_name}] {sentence}" if notice.list_name else sentence
 
 
-def _fill(words: str, width: int = WIDTH) -> str:
-    return fill(words, width, **_WHOLE_WORDS)
+def _wrap(text: str, width: int = WIDTH) -> str:
+    return fill(text, width, **_WRAP_OPTIONS)
 
 
 def _line_as_text(line: chat.RankedLine) -> str:
-    return fill(line.text, WIDTH, subsequent_indent="    ", **_WHOLE_WORDS) + _below(line.evidence)
+    return fill(line.text, WIDTH, subsequent_indent="    ", **_WRAP_OPTIONS) + _quote_block(
+        line.evidence
+    )
 
 
-def _running_as_text(notice: Notice) -> str:
+def _running_ads_as_text(notice: Notice) -> str:
     """Return the table of running ads. The counts come first, so they line up in any font."""
     if not notice.running:
         return ""
     title = _("Running ads, and their average 30 to 59 days ago")
-    digits = max(len(count.figure) for count in notice.running)
+    count_width = max(len(row.figure) for row in notice.running)
 
-    def row(one: RunningAds) -> str:
+    def format_row(row: RunningAds) -> str:
         return fill(
-            f"{one.domain.words}: {one.change}" if one.change else one.domain.words,
+            f"{row.domain.words}: {row.change}" if row.change else row.domain.words,
             WIDTH,
-            initial_indent=f"{one.figure:>{digits}}  ",
-            subsequent_indent=" " * (digits + 4),
-            **_WHOLE_WORDS,
+            initial_indent=f"{row.figure:>{count_width}}  ",
+            subsequent_indent=" " * (count_width + 4),
+            **_WRAP_OPTIONS,
         )
 
     lists = (
-        "\n".join(filter(None, (_fill(heading), *map(row, own))))
-        for heading, own in groupby(notice.running, lambda one: one.heading)
+        "\n".join(filter(None, (_wrap(heading), *map(format_row, rows))))
+        for heading, rows in groupby(notice.running, lambda row: row.heading)
     )
-    parts = (f"\n{title}\n{'=' * len(title)}", *lists, _fill(notice.more_running))
+    parts = (f"\n{title}\n{'=' * len(title)}", *lists, _wrap(notice.more_running))
     return "\n\n".join(filter(None, parts))
 
 
-def _below(evidence: str) -> str:
-    """Return the lines that quote the ads under a sentence."""
-    return "\n" + indent(_fill(evidence, WIDTH - 4), "  | ") if evidence else ""
+def _quote_block(evidence: str) -> str:
+    """Format quoted ad text as an indented block to append to a sentence."""
+    return "\n" + indent(_wrap(evidence, WIDTH - 4), "  | ") if evidence else ""
 
 
 def _closing_links(notice: Notice) -> Sequence[Link]:
-    """Return the link to all news, which says how much the notification leaves out."""
+    """Return the link to the inbox, if any. Its label counts the omitted updates."""
     return [Link(notice.more or _("Open your inbox"), notice.path)] if notice.path else []
 
 
@@ -145,36 +155,38 @@ def _links_as_text(links: Sequence[Link], places: Places) -> str:
 
 
 def _sections(notice: Notice) -> Sequence[Section]:
-    """Return the sections of a notice, also of one that has rows instead."""
+    """Return the notice's sections, converting any ungrouped `rows` into a first section."""
     if not notice.rows:
         return notice.sections
     news = (
-        replace(one, place=row.domain.words, path=row.domain.path)
+        replace(entry, place=row.domain.words, path=row.domain.path)
         for row in notice.rows
-        for one in row.news
+        for entry in row.news
     )
     return [Section(notice.heading, tuple(news)), *notice.sections]
 
 
-def _after_lead(section: Section) -> Section:
-    """Return a section without the news that the first sentence and its links stand for."""
-    return replace(section, news=tuple(one for one in section.news if one.rank or not one.is_lead))
+def _without_lead(section: Section) -> Section:
+    """Remove the top entry (rank 0) if the lead and its links already cover it."""
+    return replace(
+        section, news=tuple(entry for entry in section.news if entry.rank or not entry.is_lead)
+    )
 
 
-def _lines(notice: Notice) -> Sequence[chat.RankedLine]:
-    """Return what the first sentences do not say."""
+def _body_lines(notice: Notice) -> Sequence[chat.RankedLine]:
+    """Return the news as lines for plain text and chats, without the entries in the lead."""
     lines = [chat.RankedLine(_row_as_text(row), 0, notice.heading) for row in notice.rows]
     for section in notice.sections:
         lines += [
             chat.RankedLine(
-                str(one) if one.is_sentence else f"{one.place}: {one}",
-                one.rank,
+                str(entry) if entry.is_sentence else f"{entry.place}: {entry}",
+                entry.rank,
                 section.title,
-                one.is_warning,
-                one.evidence,
+                entry.is_warning,
+                entry.evidence,
             )
-            for one in section.news
-            if not one.is_lead
+            for entry in section.news
+            if not entry.is_lead
         ]
         lines += [
             chat.RankedLine(_shared_as_text(row), row.rank, section.title) for row in section.shared
