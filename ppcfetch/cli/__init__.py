@@ -1,7 +1,8 @@
-"""The command line. Nothing heavy is imported before a command runs.
+"""Entry point of the `ppcfetch` command. Subcommands are imported lazily, for a fast start.
 
-A command is a module that handles only arguments and output, like `pools`. Add it to the table
-below and to docs/commands.md, and record operators' actions with `ppcfetch.infrastructure.audit`.
+A command module handles only arguments and output; `pools` is an example. Add a new command to the
+table below and to docs/commands.md, and record operators' actions with
+`ppcfetch.infrastructure.audit`.
 """
 
 import importlib
@@ -15,7 +16,7 @@ from ppcfetch.errors import ConfigurationError, PpcFetchError
 EXIT_FAILED = 1
 EXIT_CONFIGURATION = 2
 
-_LISTED = {
+_COMMAND_TABLE = {
     "setup": ("setup.command:setup", "Set up real ads, your own account and mail."),
     "up": ("up:up", "Start everything on this machine."),
     "web": ("processes:web", "Run the site."),
@@ -47,15 +48,15 @@ _LISTED = {
     "check-settings": ("status:_check_settings", "Check a server's file of settings."),
     "incident": ("incident:incident", "Replay an outage with the usual code and with ours."),
 }
-"""Each command's module and name, and its line in the help."""
-COMMANDS = {name: place for name, (place, _) in _LISTED.items()}
+"""Maps each command to its `module:function` in this package and its summary for `--help`."""
+COMMANDS = {name: import_path for name, (import_path, _) in _COMMAND_TABLE.items()}
 
 WITHOUT_WARNING = frozenset({"archive", "check-settings", "doctor", "incident", "web", "worker"})
-"""These read no settings, or report unknown ones in their own way."""
+"""Commands that read no settings, or that warn about unknown settings themselves."""
 
 
 class Commands(click.Group):
-    """Commands that are imported when they are needed."""
+    """A Click group that imports each subcommand on first use."""
 
     def list_commands(self, ctx: click.Context) -> list[str]:  # noqa: ARG002 - click's signature
         """Return the names of all commands."""
@@ -72,7 +73,7 @@ class Commands(click.Group):
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:  # noqa: ARG002 - click's signature
         """List the commands in the help without importing them."""
         with formatter.section("Commands"):
-            formatter.write_dl([(name, summary) for name, (_, summary) in _LISTED.items()])
+            formatter.write_dl([(name, summary) for name, (_, summary) in _COMMAND_TABLE.items()])
 
 
 @click.group(cls=Commands, context_settings={"help_option_names": ["-h", "--help"]})
@@ -87,7 +88,7 @@ def entry(context: click.Context) -> None:
         return
     from ppcfetch.infrastructure import logs
 
-    # Warnings go to standard error, so that scripts only read results.
+    # Log to standard error, so that standard output contains only results.
     logs.configure(level=logs.WARNING)
     if context.invoked_subcommand not in WITHOUT_WARNING:
         from ppcfetch.cli.terminal import print_unknown_settings
@@ -96,9 +97,9 @@ def entry(context: click.Context) -> None:
 
 
 def main() -> None:
-    """Run the command line; our errors become a clear message and an exit code."""
+    """Run the command line, and turn a `PpcFetchError` into a message and an exit code."""
     for stream in (sys.stdout, sys.stderr):
-        if isinstance(stream, io.TextIOWrapper):  # Some terminals have no umlauts.
+        if isinstance(stream, io.TextIOWrapper):  # The terminal may support only ASCII.
             stream.reconfigure(errors="backslashreplace")
     try:
         entry(prog_name="ppcfetch")

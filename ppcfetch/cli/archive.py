@@ -1,6 +1,8 @@
-"""`ppcfetch archive`: run the emulator, or ask a source and record what it answers.
+"""`ppcfetch archive`: commands to diagnose access to Google's ad archive, or to emulate it.
 
-Each command imports only what it needs, so that the emulator starts quickly.
+A *source* is a way to read the archive: directly, through a paid provider such as SerpApi, or from
+the local emulator. A *recording* is a file of requests and responses, to attach to a bug report.
+Imports are inside the commands so that the emulator starts quickly.
 """
 
 import json
@@ -55,13 +57,13 @@ def read(file: Path) -> None:
     from ppcfetch.cli.recording import print_recording, print_total
     from ppcfetch.cli.terminal import naming
 
-    with naming(file), source(file) as opened:
-        saved = read_saved(opened.read(), now=datetime.now(UTC))
-    if isinstance(saved, Recording):
-        sys.exit(0 if print_recording(saved, _print_ad) else 1)
-    for ad in saved.ads:
+    with naming(file), source(file) as stream:
+        page_or_recording = read_saved(stream.read(), now=datetime.now(UTC))
+    if isinstance(page_or_recording, Recording):
+        sys.exit(0 if print_recording(page_or_recording, _print_ad) else 1)
+    for ad in page_or_recording.ads:
         _print_ad(ad)
-    print_total(saved)
+    print_total(page_or_recording)
 
 
 @archive.command("record")
@@ -110,12 +112,12 @@ def probe(domain: str, cursor: str | None) -> None:
     print_unknown_settings()
     query, settings = Query(parse_target(domain)), settings_for_searches(load_settings())
     with ExitStack() as stack:
-        address = find_source(settings).address
-        page = open_client(stack, settings, address).page(query, cursor)
+        source_url = find_source(settings).address
+        page = open_client(stack, settings, source_url).page(query, cursor)
     print_json(
         {
             "domain": str(query.domain),
-            "ads": list(map(_fields, page.ads)),
+            "ads": list(map(_ad_to_json, page.ads)),
             "next_cursor": page.next_cursor,
             "total": page.total and [page.total.lower, page.total.upper],
             "warnings": page.warnings,
@@ -148,10 +150,10 @@ def verify(save: Path | None, *, as_json: bool) -> None:
 
 
 def _print_ad(ad: "Ad") -> None:
-    click.echo(json.dumps(_fields(ad), ensure_ascii=False))
+    click.echo(json.dumps(_ad_to_json(ad), ensure_ascii=False))
 
 
-def _fields(ad: "Ad") -> dict[str, str | int | None]:
+def _ad_to_json(ad: "Ad") -> dict[str, str | int | None]:
     """Return an ad as one flat JSON object."""
     return {
         "advertiser": ad.advertiser_id,

@@ -1,4 +1,10 @@
-"""`ppcfetch db`, `backup` and `restore`: the whole database."""
+"""`ppcfetch db`, `backup` and `restore`: migrate, back up and restore the database.
+
+A *drill* is a restore rehearsal: the copy contacts nobody until `db go-live`. After a restore, a
+*notice* lists what the operator must redo. A database holds one *kind* of ads: real ones, or those
+that the demo's emulator invents. A *position* is the serial number by which API clients poll for
+news.
+"""
 
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
@@ -40,7 +46,9 @@ from ppcfetch.wiring.connections import open_engine
 from ppcfetch.wiring.local_stack import running_database
 
 REDIS_RIGHTS = "reset on >PASSWORD ~{ppcfetch}:* +@all -@admin -@dangerous +info"
-_NOTABLE_MIB = 50
+"""The Redis ACL rules that restrict a user to ppcfetch's keys and to safe commands."""
+_VACUUM_HINT_MIB = 50
+"""If an upgrade grows the database by more than this, the command suggests VACUUM FULL."""
 
 
 @click.group()
@@ -58,24 +66,25 @@ def upgrade(*, as_json: bool) -> None:
     """
     url = find_addresses(load_settings()).database
     before = migrate.revision(url)
+    # Show progress only for an older schema, not for an empty or up-to-date database.
     if before in migrate.revisions()[:-1]:
         _upgrade_with_progress(url)
     else:
         migrate.upgrade(url)
     after = migrate.revision(url)
     with translated(), maintenance_engine(url).connect() as connection:
-        outdated, running = why_outdated(connection), read_running_releases(connection)
+        why_too_old, releases = why_outdated(connection), read_running_releases(connection)
     if as_json:
         print_json({"before": before, "after": after})
-    elif outdated:
-        click.echo(f"{outdated} The schema ({after}) stays as it is.")
+    elif why_too_old:
+        click.echo(f"{why_too_old} The schema ({after}) stays as it is.")
     elif after not in migrate.revisions():
         click.echo(f"The schema ({after}) is newer than this release, which can use it as it is.")
     elif before == after:
         click.echo(f"The schema is already at the newest revision ({after}).")
     else:
         click.echo(f"Updated the schema from {before or 'nothing'} to {after}.")
-    for advice in advice_after_upgrade(running, before):
+    for advice in advice_after_upgrade(releases, before):
         click.echo(advice, err=True)
 
 
@@ -89,21 +98,21 @@ def _kind(kind: str | None, reason: str | None, *, as_json: bool) -> None:
     Workers check and send nothing while their source is of the other kind. No stored ad changes, so
     those that the source does not have will be reported as gone. Running processes follow at once.
     """
-    with _database() as engine, engine.begin() as connection:
+    with _open_database() as engine, engine.begin() as connection:
         before = read_kind(connection)
         if kind is not None:
             set_kind(connection, AdKind(kind))
             note(connection, by_this_user(Action.SET_KIND, reason), f"{kind} ads")
-        now, warning = read_kind(connection), read_origin(connection).warning
+        after, warning = read_kind(connection), read_origin(connection).warning
     if as_json:
-        print_json({"before": before, "kind": now})
-    elif now is None:
+        print_json({"before": before, "kind": after})
+    elif after is None:
         click.echo("The kind is not settled: the database takes that of its first start.")
-    elif before in {None, now}:
-        click.echo(f"The ads of this database are {now}.")
+    elif before in {None, after}:
+        click.echo(f"The ads of this database are {after}.")
     else:
         click.echo(
-            f"The ads of this database now count as {now}. The {before} ones stay, and a check of"
+            f"The ads of this database now count as {after}. The {before} ones stay, and a check of"
             " their domains will report them as gone."
         )
     if warning:
@@ -111,18 +120,18 @@ def _kind(kind: str | None, reason: str | None, *, as_json: bool) -> None:
 
 
 def _upgrade_with_progress(url: str) -> None:
-    def say(line: str) -> None:
+    def echo(line: str) -> None:
         click.echo(line, err=True)
 
-    size, needed = (one / 2**20 for one in migrate.disk_space(url))
-    say(
+    size, needed = (size_bytes / 2**20 for size_bytes in migrate.disk_space(url))
+    echo(
         f"The database takes {size:,.0f} MiB, and the upgrade may need up to {needed:,.0f} MiB more"
         " on its disk. Ctrl-C undoes it."
     )
-    migrate.upgrade(url, progress=lambda step, steps, what: say(f"  {step} of {steps}, {what}"))
-    if (grown := migrate.disk_space(url)[0] / 2**20) > size + _NOTABLE_MIB:
-        say(
-            f"It now takes {grown:,.0f} MiB. New rows reuse the space of old ones; to get it back"
+    migrate.upgrade(url, progress=lambda step, steps, title: echo(f"  {step} of {steps}, {title}"))
+    if (total := migrate.disk_space(url)[0] / 2**20) > size + _VACUUM_HINT_MIB:
+        echo(
+            f"It now takes {total:,.0f} MiB. New rows reuse the space of old ones; to get it back"
             " at once, run VACUUM FULL while ppcfetch is stopped."
         )
 
@@ -158,26 +167,27 @@ def backup(file: Path, *, as_json: bool) -> None:
     FILE is replaced when the new one is complete. Redis needs no backup. With - the backup goes to
     standard output, and the summary to standard error.
     """
-    err = is_standard_output(file)
+    use_stderr = is_standard_output(file)
     with running_database(load_settings()) as url:
         try:
             with naming(file), new_file(file) as out:
-                counted = Counted(out)
-                made = back_up(url, cast("IO[bytes]", counted))
+                writer = Counted(out)
+                summary = back_up(url, cast("IO[bytes]", writer))
         except PpcFetchError as failure:
             note_failed_backup(url, str(failure))
             raise
         try:
             note_backup(url)
-        except PpcFetchError as error:  # A standby takes no writes, and the backup is still good.
+        except PpcFetchError as error:  # A standby server is read-only, but its backup is valid.
             click.echo(f"`ppcfetch doctor` will not know of this backup: {error}", err=True)
-    _name_left_out(made)
+    _print_omitted(summary)
     if as_json:
-        print_json({"file": str(file), "bytes": counted.size, **asdict(made)}, err=err)
+        print_json({"file": str(file), "bytes": writer.size, **asdict(summary)}, err=use_stderr)
     else:
-        place = "standard output" if err else file
+        destination = "standard output" if use_stderr else file
         click.echo(
-            f"Wrote {made.rows:,} rows to {place} ({counted.size / 2**20:,.1f} MiB).", err=err
+            f"Wrote {summary.rows:,} rows to {destination} ({writer.size / 2**20:,.1f} MiB).",
+            err=use_stderr,
         )
 
 
@@ -198,20 +208,22 @@ def restore(file: Path, *, check: bool = False, drill: bool = False, as_json: bo
     notice, warning = None, ""
     if check:
         with naming(file), source(file) as content:
-            made = verify(content)
+            summary = verify(content)
     else:
         with running_database(load_settings()) as url, naming(file), source(file) as content:
             action = by_this_user(Action.RESTORE_DRILL if drill else Action.RESTORE, None)
-            made = restore_from(url, content, as_drill=drill, record=action.record)
+            summary = restore_from(url, content, as_drill=drill, record=action.record)
             with translated(), maintenance_engine(url).connect() as connection:
                 notice, warning = read_restore_notice(connection), read_origin(connection).warning
-    _name_left_out(made)
+    _print_omitted(summary)
     if as_json:
-        print_json({"file": str(file), **asdict(made), "drill": drill, **_notice_fields(notice)})
+        print_json({"file": str(file), **asdict(summary), "drill": drill, **_notice_fields(notice)})
     elif check:
-        click.echo(f"The backup is intact: {made.rows:,} rows as they were at {made.made_at}.")
+        click.echo(
+            f"The backup is intact: {summary.rows:,} rows as they were at {summary.made_at}."
+        )
     else:
-        click.echo(f"Restored {made.rows:,} rows as they were at {made.made_at}.")
+        click.echo(f"Restored {summary.rows:,} rows as they were at {summary.made_at}.")
         _print_notice(notice, warning)
 
 
@@ -224,7 +236,7 @@ def _go_live(reason: str | None, *, as_json: bool) -> None:
     Running processes follow within seconds. Run this also on a database that has come back by other
     means than `restore`: its news then gets positions above all that programs may hold.
     """
-    with _database() as engine, engine.begin() as connection:
+    with _open_database() as engine, engine.begin() as connection:
         notice = go_live(connection, by_this_user(Action.GO_LIVE, reason).record)
         warning = read_origin(connection).warning
     if as_json:
@@ -241,7 +253,7 @@ def _go_live(reason: str | None, *, as_json: bool) -> None:
 @json_option
 def _dismiss_restore(reason: str | None, *, as_json: bool) -> None:
     """Stop `doctor` and the console from repeating the checklist of a restore."""
-    with _database() as engine, engine.begin() as connection:
+    with _open_database() as engine, engine.begin() as connection:
         changed = dismiss_restore_notice(
             connection, by_this_user(Action.DISMISS_RESTORE, reason).record
         )
@@ -252,7 +264,7 @@ def _dismiss_restore(reason: str | None, *, as_json: bool) -> None:
 
 
 @contextmanager
-def _database() -> Iterator[Engine]:
+def _open_database() -> Iterator[Engine]:
     with running_database(load_settings()) as url, ExitStack() as stack, translated():
         yield open_engine(stack, url, "ppcfetch command", size=1)
 
@@ -275,7 +287,7 @@ def _print_notice(notice: RestoreNotice | None, warning: str) -> None:
         click.echo(f"\n{warning}")
 
 
-def _name_left_out(made: Backup) -> None:
-    if made.left_out:
-        names = ", ".join(map(printable, made.left_out))
+def _print_omitted(summary: Backup) -> None:
+    if summary.left_out:
+        names = ", ".join(map(printable, summary.left_out))
         click.echo(f"Left out, because ppcfetch did not create them: {names}", err=True)

@@ -1,4 +1,4 @@
-"""JSON keys of version 0.1, which commands print beside today's for the scripts that read them."""
+"""Legacy JSON keys of version 0.1, which `--json` still prints so that old scripts keep working."""
 
 from collections.abc import Mapping, Sequence
 from zlib import crc32
@@ -13,9 +13,11 @@ RENAMED = {
     "problem": "odd",
     "action": "deed",
 }
+"""Maps each current key to its name in version 0.1."""
 UNSPLIT_FETCH = {"parts": 0, "top_ups": 0}
-"""What 0.1 said of a fetch with one job, as every fetch is."""
+"""Version 0.1 could split a fetch into several jobs. These are its values for an unsplit fetch."""
 UNSPLIT_JOB = dict.fromkeys(("format", "first_day", "last_day", "parent_id", "incarnation"))
+"""Job fields that no longer exist, and are always printed as null."""
 
 
 def with_earlier_names(rows: Sequence[Mapping[str, object]]) -> list[dict[str, object]]:
@@ -24,10 +26,10 @@ def with_earlier_names(rows: Sequence[Mapping[str, object]]) -> list[dict[str, o
 
 
 def job_keys(job: JobView) -> dict[str, object]:
-    """Return a job's domain, None if it is about something else, and which of its ads it reads."""
+    """Return a job's legacy keys. `domain` is None if the job is not about a domain."""
     return {"domain": job.domain, "part": "all ads" if job.fetch_id else job.kind, "part_of": None}
 
 
 def incarnation(process: str | None) -> int | None:
-    """Return a number that changes when another process takes a consumer name."""
+    """Return a checksum of a worker's process name, so that scripts can detect a restart."""
     return None if process is None else crc32(process.encode())

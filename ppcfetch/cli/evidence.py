@@ -1,4 +1,8 @@
-"""`ppcfetch evidence` hands over what is stored of an advertiser; `unmark` stops keeping it."""
+"""`ppcfetch evidence` and `unmark`: export an advertiser's stored ads, or stop preserving them.
+
+When a user marks an advertiser as "somebody else" (neither a domain's owner nor a partner), the
+pictures of its ads are exempt from cleanup, so that they can be handed over as evidence.
+"""
 
 from collections.abc import Generator
 from contextlib import ExitStack, closing
@@ -33,9 +37,9 @@ def evidence(advertiser: str, file: Path, *, ad: str | None, force: bool, as_jso
     FILE appears only once it is complete; - is standard output. The archive is not asked.
     """
     advertiser_id = parse_advertiser(advertiser).name
-    err = is_standard_output(file)
+    use_stderr = is_standard_output(file)
     with naming(file):
-        if not err and file.is_file() and not force:
+        if not use_stderr and file.is_file() and not force:
             raise click.UsageError(f"{file} exists: choose another name, or use --force")
     settings = load_settings()
     with ExitStack() as stack:
@@ -44,14 +48,16 @@ def evidence(advertiser: str, file: Path, *, ad: str | None, force: bool, as_jso
         with translated(), engine.connect() as connection:
             kind = read_kind(connection)
         invented = kind is AdKind.INVENTED if kind else is_invented(settings)
-        parts = write_evidence(engine, advertiser_id, ad, archive=PUBLIC_ARCHIVE, invented=invented)
-        size, digest = _save(parts, file)
+        chunks = write_evidence(
+            engine, advertiser_id, ad, archive=PUBLIC_ARCHIVE, invented=invented
+        )
+        size, digest = _save(chunks, file)
     if as_json:
-        print_json({"file": str(file), "bytes": size, "sha256": digest}, err=err)
+        print_json({"file": str(file), "bytes": size, "sha256": digest}, err=use_stderr)
     else:
-        what = f"{'the ZIP' if err else file} ({size / 2**20:,.1f} MiB)"
-        click.echo(f"Wrote {what}. Unpack it and open index.html.", err=err)
-        click.echo(f"SHA-256 of the ZIP: {digest}", err=err)
+        description = f"{'the ZIP' if use_stderr else file} ({size / 2**20:,.1f} MiB)"
+        click.echo(f"Wrote {description}. Unpack it and open index.html.", err=use_stderr)
+        click.echo(f"SHA-256 of the ZIP: {digest}", err=use_stderr)
 
 
 @click.command()
@@ -77,14 +83,14 @@ def unmark(advertiser: str, reason: str | None, *, as_json: bool) -> None:
     click.echo(f"Verdicts removed: {verdicts:,}. Its pictures are no longer kept as evidence.")
 
 
-def _save(parts: Generator[bytes], file: Path) -> tuple[int, str]:
-    """Write the file and return its size and SHA-256."""
-    with closing(parts):
-        first = next(parts)  # an unknown advertiser is no fault of the file
+def _save(chunks: Generator[bytes], file: Path) -> tuple[int, str]:
+    """Write the chunks to the file, and return its size in bytes and its SHA-256."""
+    with closing(chunks):
+        first = next(chunks)  # Outside `naming`: an unknown advertiser is no file error.
         digest = sha256(first)
         with naming(file), new_file(file) as out:
             size = out.write(first)
-            for part in parts:
-                digest.update(part)
-                size += out.write(part)
+            for chunk in chunks:
+                digest.update(chunk)
+                size += out.write(chunk)
     return size, digest.hexdigest()

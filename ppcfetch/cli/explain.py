@@ -1,4 +1,9 @@
-"""`ppcfetch explain`: why a job is where it is."""
+"""`ppcfetch explain`: print a background job's state, why it is waiting and what happens next.
+
+`ppcfetch.operations.explain` makes the diagnosis; this module formats it as text or JSON. A *fetch*
+is one update of a domain's ads, carried out by a job. A job's *holder* is the worker that runs it,
+and the *backlog* is the ads whose previews or text have yet to be read.
+"""
 
 import click
 
@@ -32,16 +37,16 @@ def explain(what: str, *, as_json: bool) -> None:
     subject = JOB.convert(int(what), None, None) if is_number else parse_target(what)
     settings = load_settings()
     with open_commands(settings, even_if_outdated=True) as services:
-        broken = [one for one in services.examine_servers() if one.verdict is Verdict.BAD]
+        broken = [server for server in services.examine_servers() if server.verdict is Verdict.BAD]
         explanation = explain_job(
             services.reading, services.inspector, settings, subject, broken=broken
         )
         fetch_id = explanation.job.fetch_id
         fetch = services.fetches.get(fetch_id) if fetch_id else None
-        page = services.catalogue.state(fetch.domain) if fetch else None
-        print_broken_servers([one for one in broken if not one.away])
+        domain_page = services.catalogue.state(fetch.domain) if fetch else None
+        print_broken_servers([server for server in broken if not server.away])
     if as_json:
-        print_json([_row(explanation, fetch)])
+        print_json([_explanation_to_json(explanation, fetch)])
         return
     if fetch:
         is_job_queued = explanation.job.state is JobState.QUEUED
@@ -49,36 +54,44 @@ def explain(what: str, *, as_json: bool) -> None:
     if fetch and fetch.warnings:
         click.echo(MALFORMED)
     if fetch and fetch.shrunk:
+        # Almost all of the domain's running ads have disappeared from the archive.
         click.echo(SHRUNK)
     _print_explanation(explanation)
-    if page and page.latest and page.latest.id == fetch_id and (advice := advise_on_check(page)):
+    if (
+        domain_page
+        and domain_page.latest
+        and domain_page.latest.id == fetch_id
+        and (advice := advise_on_check(domain_page))
+    ):
         click.echo(advice)
 
 
-def _print_explanation(found: Explanation) -> None:
-    job = found.job
+def _print_explanation(explanation: Explanation) -> None:
+    job = explanation.job
     click.secho(f"Job {job.id}: {job.state}", bold=True)
     kind = describe_kind(job.kind)
     click.echo(f"  of      {printable(job.subject)}, {printable(kind)}, pool {job.pool}")
-    since = f", since {moment(found.since)}" if found.since else ""
-    click.echo(f"  where   {found.place}{since}")
-    if found.holder:
-        ages = {"heartbeat": found.beat_age, "progress": found.progress_age}
-        known = (f", {name} {duration(age)} ago" for name, age in ages.items() if age is not None)
-        click.echo(f"  run     by {found.holder}{''.join(known)}")
+    since = f", since {moment(explanation.since)}" if explanation.since else ""
+    click.echo(f"  where   {explanation.place}{since}")
+    if explanation.holder:
+        ages = {"heartbeat": explanation.beat_age, "progress": explanation.progress_age}
+        notes = (f", {name} {duration(age)} ago" for name, age in ages.items() if age is not None)
+        click.echo(f"  run     by {explanation.holder}{''.join(notes)}")
     click.echo(
         f"  done    {job.pages:,} pages; since the last one {job.starts} starts,"
         f" {job.attempts} attempts"
     )
-    for reason in found.why:
+    for reason in explanation.why:
         click.echo(f"  why     {printable(reason)}")
-    click.echo(f"  next    {printable(found.what_next)}")
-    if found.backlog is not None and (found.backlog.previews or found.backlog.words):
-        click.echo(f"  ads     {describe(found.backlog)}")
+    click.echo(f"  next    {printable(explanation.what_next)}")
+    if explanation.backlog is not None and (
+        explanation.backlog.previews or explanation.backlog.words
+    ):
+        click.echo(f"  ads     {describe(explanation.backlog)}")
 
 
-def _row(found: Explanation, fetch: Fetch | None) -> dict[str, object]:
-    job, backlog = found.job, found.backlog or Backlog()
+def _explanation_to_json(explanation: Explanation, fetch: Fetch | None) -> dict[str, object]:
+    job, backlog = explanation.job, explanation.backlog or Backlog()
     return {
         "job": job.id,
         "fetch": job.fetch_id,
@@ -93,18 +106,18 @@ def _row(found: Explanation, fetch: Fetch | None) -> dict[str, object]:
         "pages": job.pages,
         "starts": job.starts,
         "attempts": job.attempts,
-        "place": found.place,
-        "since": found.since,
-        "holder": found.holder,
-        "beat_age_seconds": found.beat_age,
-        "progress_age_seconds": found.progress_age,
-        "why": found.why,
-        "next": found.what_next,
+        "place": explanation.place,
+        "since": explanation.since,
+        "holder": explanation.holder,
+        "beat_age_seconds": explanation.beat_age,
+        "progress_age_seconds": explanation.progress_age,
+        "why": explanation.why,
+        "next": explanation.what_next,
         "ads_to_read": backlog.ads,
         "reading_seconds": backlog.time,
-        "requests_ahead": found.forecast and found.forecast.ahead,
+        "requests_ahead": explanation.forecast and explanation.forecast.ahead,
         "next_requests": [
-            {"class": int(one.urgency), "person": one.person, "job": one.job}
-            for one in found.upcoming
+            {"class": int(request.urgency), "person": request.person, "job": request.job}
+            for request in explanation.upcoming
         ],
     }

@@ -1,4 +1,9 @@
-"""`ppcfetch fetch`: refresh one domain, and watch it if wanted."""
+"""`ppcfetch fetch`: queue an update of one domain's ads, and optionally wait for the result.
+
+The update is called a *fetch* in the code and a *check* in messages; a worker carries it out. A
+paid provider of Google's ad archive bills each request as a *search*. So an expensive check stops
+at a limit (`needs_consent`) until the user agrees to the remainder with `--read-all`.
+"""
 
 import sys
 import time
@@ -58,9 +63,9 @@ def fetch(
     --if-stale was given. It is 1 for an advertiser that the archive does not know.
     """
     settings = load_settings()
-    name = parse_target(domain)
+    target = parse_target(domain)
     request = Request(
-        name,
+        target,
         FetchReason.COMMAND,
         force=not if_stale,
         window=settings.stale_after,
@@ -69,18 +74,18 @@ def fetch(
     )
     with open_commands(settings) as services:
         _print_country(services.catalogue, settings.only_country)
-        _print_price(services.catalogue, request)
+        _print_cost(services.catalogue, request)
         try:
             result = request_refresh(
                 request, fetches=services.fetches, publisher=services.publisher
             )
-        except NotAllowedNow as fresh:
-            # No person's limit applies here, so freshness is the only reason to refuse.
+        except NotAllowedNow as refusal:
+            # Per-user limits do not apply to commands, so a refusal means that the domain is fresh.
             if as_json:
-                nothing = {"fetch": None, "domain": str(name), "joined": False}
-                print_json({**nothing, "reason": str(fresh)})
+                fields = {"fetch": None, "domain": str(target), "joined": False}
+                print_json({**fields, "reason": str(refusal)})
             else:
-                click.echo(f"Nothing to do: {fresh}.")
+                click.echo(f"Nothing to do: {refusal}.")
             return
         if warning := services.catalogue.read(read_origin).warning:
             click.echo(warning, err=True)
@@ -89,51 +94,56 @@ def fetch(
                 waits = "it waits until then, or for" if pause.ends_at else "it waits for"
                 resume = f"{waits}: ppcfetch resume {pool}"
                 click.echo(f"The pool {pool} is paused {pause.told}; {resume}", err=True)
-        question = partial(_question, services.catalogue)
+        consent_hint = partial(_consent_hint, services.catalogue)
         if not wait:
-            if asked := question(result.fetch):
-                click.echo(asked, err=True)
+            if hint := consent_hint(result.fetch):
+                click.echo(hint, err=True)
             _print_requested(result.fetch, joined=result.joined, as_json=as_json)
             return
         if not as_json:
-            click.echo(f"If this takes long: ppcfetch explain {name} says why.", err=True)
-        ended = _watch(result.fetch, services.catalogue, quiet=as_json)
-        if asked := question(ended):
-            click.echo(asked, err=True)
-        summary = services.catalogue.summary(name)
-        state = services.catalogue.state(name)
-    _print_ended(ended, summary, state, as_json=as_json)
-    sys.exit(ended.state is not FetchState.DONE or state.is_unknown_advertiser)
+            click.echo(f"If this takes long: ppcfetch explain {target} says why.", err=True)
+        finished = _wait_for_fetch(result.fetch, services.catalogue, quiet=as_json)
+        if hint := consent_hint(finished):
+            click.echo(hint, err=True)
+        summary = services.catalogue.summary(target)
+        state = services.catalogue.state(target)
+    _print_result(finished, summary, state, as_json=as_json)
+    sys.exit(finished.state is not FetchState.DONE or state.is_unknown_advertiser)
 
 
-def _print_country(catalogue: Catalogue, setting: str | None) -> None:
-    """Name the only country, if any. Raises: ConfigurationError if the setting is another."""
-    country = catalogue.read(country_of_checks, setting)
-    require_same_country(country, setting or country)
+def _print_country(catalogue: Catalogue, configured: str | None) -> None:
+    """Print the country that the database is restricted to, if any.
+
+    Raises: ConfigurationError if `configured` is a different country.
+    """
+    country = catalogue.read(country_of_checks, configured)
+    require_same_country(country, configured or country)
     if country:
         click.echo(country_note(country), err=True)
 
 
-def _print_price(catalogue: Catalogue, request: Request) -> None:
-    """Say what a provider will bill, if that is more than for an ordinary look-up."""
+def _print_cost(catalogue: Catalogue, request: Request) -> None:
+    """Print the estimated cost at a paid provider, if it is high enough to need consent."""
     if catalogue.read(read_quota) is None:
         return
     page = catalogue.state(request.domain)
     latest = page.latest
-    running = latest if latest and latest.state is FetchState.ACTIVE else None
+    existing = latest if latest and latest.state is FetchState.ACTIVE else None
     if latest and latest.needs_consent and latest.finished_at:
-        is_kept = request.gives_consent or page.now - latest.finished_at < request.window
-        running = latest if is_kept else None
-    price = catalogue.read(read_price, request.domain.name, request.reach, running)
-    if running and request.gives_consent and price.needs_agreement:
-        click.echo(describe_rest_price(running, price), err=True)
-    is_new = not running and (request.force or page.freshness.is_stale(page.now, request.window))
+        # A stopped check is reused if the user now consents, or if it is still fresh.
+        is_reused = request.gives_consent or page.now - latest.finished_at < request.window
+        existing = latest if is_reused else None
+    price = catalogue.read(read_price, request.domain.name, request.reach, existing)
+    if existing and request.gives_consent and price.needs_agreement:
+        click.echo(describe_rest_price(existing, price), err=True)
+    is_new = not existing and (request.force or page.freshness.is_stale(page.now, request.window))
     if is_new and price.needs_agreement:
-        words = f"This check costs {describe_price(price.estimate, price.unattended)}."
+        message = f"This check costs {describe_price(price.estimate, price.unattended)}."
+        # `unattended` is the number of searches that a check may spend without consent.
         if price.estimate > price.unattended:
-            words = f"This check needs about {price.estimate:,} searches."
-            words += f" It stops at {price.unattended:,} to ask."
-        click.echo(words, err=True)
+            message = f"This check needs about {price.estimate:,} searches."
+            message += f" It stops at {price.unattended:,} to ask."
+        click.echo(message, err=True)
 
 
 def _print_requested(fetch: Fetch, *, joined: bool, as_json: bool) -> None:
@@ -145,33 +155,34 @@ def _print_requested(fetch: Fetch, *, joined: bool, as_json: bool) -> None:
     click.echo(f"To see its progress: ppcfetch explain {fetch.domain}")
 
 
-def _question(catalogue: Catalogue, fetch: Fetch) -> str:
-    """Return what to say if the fetch has ended at its ceiling."""
+def _consent_hint(catalogue: Catalogue, fetch: Fetch) -> str:
+    """Return how to continue a fetch that is waiting for consent; otherwise an empty string."""
     if not fetch.needs_consent:
         return ""
     cost = ""
     if catalogue.read(read_quota):
         price = catalogue.read(read_price, fetch.domain.name, WalkScope(), fetch)
         cost = f" {describe_rest_price(fetch, price)}"
-    how = f"To read it: ppcfetch fetch {fetch.domain} --read-all"
-    return f"The check has stopped at {count_ads(fetch.found)}.{cost} {how}"
+    instruction = f"To read it: ppcfetch fetch {fetch.domain} --read-all"
+    return f"The check has stopped at {count_ads(fetch.found)}.{cost} {instruction}"
 
 
-def _watch(fetch: Fetch, catalogue: Catalogue, *, quiet: bool) -> Fetch:
-    """Follow a fetch until it ends, with a bar on a terminal, and advice if the source fails."""
+def _wait_for_fetch(fetch: Fetch, catalogue: Catalogue, *, quiet: bool) -> Fetch:
+    """Poll a fetch until it ends and return it. Show progress, and advice if the archive fails."""
     bar = progress_bar("{task.fields[progress]}", quiet=quiet)
-    advised = {""}
+    # Print each piece of advice once. An empty string means that there is no advice.
+    printed_advice = {""}
     with bar:
         task = bar.add_task(str(fetch.domain), total=None, progress="queued")
         while fetch.state is FetchState.ACTIVE:
             time.sleep(POLL_SECONDS)
             fetch = catalogue.fetch(fetch.id)
             page = catalogue.state(fetch.domain)
-            if (advice := advise_on_check(page)) not in advised:
-                advised.add(advice)
+            if (advice := advise_on_check(page)) not in printed_advice:
+                printed_advice.add(advice)
                 error = page.latest.error if page.latest else None
-                why = error or page.waiting.error or page.waiting.pace.sentence
-                click.echo(f"ppcfetch: {printable(why)}\n{advice}", file=sys.stderr)
+                reason = error or page.waiting.error or page.waiting.pace.sentence
+                click.echo(f"ppcfetch: {printable(reason)}\n{advice}", file=sys.stderr)
             if fetch.pages:
                 total = fetch.total.upper if fetch.total and fetch.total.upper else None
                 progress = f"{fetch.pages:,} pages, {fetch.found:,} ads, {fetch.new:,} new"
@@ -180,34 +191,36 @@ def _watch(fetch: Fetch, catalogue: Catalogue, *, quiet: bool) -> Fetch:
     return fetch
 
 
-def _print_ended(ended: Fetch, summary: DomainSummary, state: DomainPage, *, as_json: bool) -> None:
-    why_none = {"is_unknown": state.is_unknown_advertiser, "is_political": state.is_political}
+def _print_result(
+    fetch: Fetch, summary: DomainSummary, state: DomainPage, *, as_json: bool
+) -> None:
+    no_ads_reasons = {"is_unknown": state.is_unknown_advertiser, "is_political": state.is_political}
     if as_json:
-        found = {"fetch": asdict(ended) | UNSPLIT_FETCH, "summary": asdict(summary)}
-        print_json(found | why_none)
+        fields = {"fetch": asdict(fetch) | UNSPLIT_FETCH, "summary": asdict(summary)}
+        print_json(fields | no_ads_reasons)
         return
     rows = [
         {"advertiser": name or "name not given", "id": advertiser_id, "ads": ads}
         for advertiser_id, name, ads in summary.advertisers
     ]
-    title, empty = f"Who advertises {ended.domain}", "No ads are stored."
-    if ended.domain.advertiser_id:
+    title, empty = f"Who advertises {fetch.domain}", "No ads are stored."
+    if fetch.domain.advertiser_id:
         title = "Ads of the advertiser"
-        if ended.state is FetchState.DONE:
-            empty = describe_no_ads(**why_none, is_confirmed=state.is_confirmed_advertiser)
+        if fetch.state is FetchState.DONE:
+            empty = describe_no_ads(**no_ads_reasons, is_confirmed=state.is_confirmed_advertiser)
     print_rows(rows, as_json=False, title=title, empty=empty)
-    click.echo(describe_fetch(ended))
-    if ended.warnings:
+    click.echo(describe_fetch(fetch))
+    if fetch.warnings:
         click.echo(MALFORMED)
-    if ended.shrunk:
+    if fetch.shrunk:
         click.echo(SHRUNK)
 
 
 def describe_fetch(fetch: Fetch, *, is_job_queued: bool = False) -> str:
-    """Return in one line where a fetch is, what it reads and what it found."""
-    found = f"{count_pages(fetch.pages)}, {count_ads(fetch.found)}, {describe_changes(fetch)}"
+    """Return a one-line summary of a fetch's state, scope and results."""
+    counts = f"{count_pages(fetch.pages)}, {count_ads(fetch.found)}, {describe_changes(fetch)}"
     warnings = f", {plural(fetch.warnings, '{} warning', '{} warnings')}" if fetch.warnings else ""
     error = f" ({fetch.error})" if fetch.error else ""
     name = _("Fetch {}").format(fetch.id)
     state = describe_state(fetch, is_job_queued=is_job_queued)
-    return f"{name}: {state}; {describe_scope(fetch)}; {found}{warnings}{error}"
+    return f"{name}: {state}; {describe_scope(fetch)}; {counts}{warnings}{error}"

@@ -1,4 +1,4 @@
-"""The files that commands read and write, which may also be pipes, devices, links or `-`."""
+"""Open the file arguments of commands: regular files, pipes, devices, symlinks or `-`."""
 
 import os
 import signal
@@ -15,21 +15,21 @@ import click
 from ppcfetch.errors import PpcFetchError
 
 STANDARD = Path("-")
-"""Standard input or output."""
+"""The path that means standard input or standard output."""
 FILE = click.Path(path_type=Path, dir_okay=False, allow_dash=True)
 
 
 def refuse_dash(
     _context: click.Context, _option: click.Parameter, path: Path | None
 ) -> Path | None:
-    """Check an option whose path cannot stand for standard output."""
+    """Reject `-` as a path. Use as the Click callback of options that need a real path."""
     if path == STANDARD:
         raise click.BadParameter("- means standard output, which cannot be used here")
     return path
 
 
 def is_standard_output(path: Path) -> bool:
-    """Return whether writing there is printing, as with `-` and `/dev/stdout`."""
+    """Return whether the path refers to standard output, as `-` and `/dev/stdout` do."""
     try:
         return path == STANDARD or os.path.samestat(path.stat(), os.fstat(sys.stdout.fileno()))
     except (OSError, AttributeError):  # no such file, or no standard output
@@ -38,7 +38,7 @@ def is_standard_output(path: Path) -> bool:
 
 @contextmanager
 def source(path: Path) -> Iterator[IO[bytes]]:
-    """Open a file to read; `-` is standard input."""
+    """Open a file for binary reading; `-` is standard input."""
     if path != STANDARD:
         with path.open("rb") as file:
             yield file
@@ -50,10 +50,10 @@ def source(path: Path) -> Iterator[IO[bytes]]:
 
 @contextmanager
 def new_file(path: Path) -> Iterator[IO[bytes]]:
-    """Open a file to write binary data. Raises: PpcFetchError if that would go to a terminal.
+    """Open a file for binary writing. Raises: PpcFetchError if it is a terminal.
 
-    A regular file, also behind a link, is written completely or not at all, and only its owner can
-    read it. Anything else stays what it is and gets the bytes as they come.
+    A regular file, or the target of a symlink, is replaced atomically, and only its owner can read
+    it. Pipes and devices are written to directly.
     """
     with ExitStack() as stack:
         if is_standard_output(path):
@@ -63,7 +63,7 @@ def new_file(path: Path) -> Iterator[IO[bytes]]:
         elif path.exists() and not path.is_file():
             file = stack.enter_context(path.open("wb"))
         else:
-            file = stack.enter_context(_replacing(Path(os.path.realpath(path))))
+            file = stack.enter_context(_atomic_write(Path(os.path.realpath(path))))
         if file.isatty():
             raise PpcFetchError("this is a terminal: name a file, or add a pipe")
         yield file
@@ -71,25 +71,26 @@ def new_file(path: Path) -> Iterator[IO[bytes]]:
 
 
 class Counted:
-    """A file that knows how much was written to it, which a pipe cannot tell."""
+    """A file wrapper that counts the bytes written, since a pipe has no size to query."""
 
     def __init__(self, file: IO[bytes]) -> None:
         self._file = file
         self.size = 0
 
     def write(self, data: bytes) -> int:
-        """Write all of the data."""
+        """Write the data and add its length to `size`."""
         self.size += len(data)
         return self._file.write(data)
 
 
 @contextmanager
-def _replacing(path: Path) -> Iterator[IO[bytes]]:
+def _atomic_write(path: Path) -> Iterator[IO[bytes]]:
+    """Yield a temporary file that replaces `path` on success and is deleted on failure."""
     with ExitStack() as stack:
         if threading.current_thread() is threading.main_thread():
-            # A plain kill would leave the unfinished file behind.
-            before = signal.signal(signal.SIGTERM, lambda number, _frame: sys.exit(128 + number))
-            stack.callback(signal.signal, signal.SIGTERM, before)
+            # Turn SIGTERM into SystemExit, so that the unfinished file is deleted.
+            previous = signal.signal(signal.SIGTERM, lambda signum, _frame: sys.exit(128 + signum))
+            stack.callback(signal.signal, signal.SIGTERM, previous)
         file = stack.enter_context(
             NamedTemporaryFile(
                 dir=path.parent, prefix=f"{path.name}.", suffix=".part", delete=False

@@ -1,4 +1,9 @@
-"""`ppcfetch import`: refresh every outdated domain of a list."""
+"""`ppcfetch import`: read domains from a file, and queue an update of the outdated ones' ads.
+
+With `--list`, the domains are also saved in a user's domain list, each as a *client* (a company
+that the user works for) or a *rival* (a client's competitor). `DomainList` parses the file and
+`import_domains` queues the updates; this module handles options, progress and the summary.
+"""
 
 import shlex
 import sys
@@ -30,6 +35,7 @@ from ppcfetch.wiring.commands import CommandServices, open_commands
 from ppcfetch.words import plural
 
 SHOWN = 20
+"""How many rejected lines are printed without `--json`."""
 INTERRUPTED = 130
 STOPPED_BY_HAND = "interrupted"
 
@@ -74,61 +80,63 @@ def import_list(
         raise click.UsageError("--role needs --list and --user")
     settings = load_settings()
     with reading(file, column) as entries, open_commands(settings) as services:
+        # Let the parser look up which domains are already in the database.
         entries.stored = services.imports.stored
-        whole = () if name is None else _whole(entries)
-        target = _target(services, name, email, whole, role=role, dry_run=dry_run)
-        wish = BulkRequest(
+        # The file is streamed, unless a size check or a cost estimate needs all of it first.
+        all_entries = () if name is None else _read_all(entries)
+        target = _prepare_target(services, name, email, all_entries, role=role, dry_run=dry_run)
+        request = BulkRequest(
             FetchReason.IMPORT,
             settings.stale_after,
             target.requester,
             settings.reach,
-            rivals=_rivals_among(whole),
+            rivals=_rivals_among(all_entries),
         )
         is_billed = services.catalogue.read(read_quota) is not None
         if is_billed:
-            whole = whole or list(entries)
-            _print_price(services, whole, wish)
+            all_entries = all_entries or list(entries)
+            _print_cost(services, all_entries, request)
         size = None if str(file) == "-" else file.stat().st_size
-        step = partial(
+        run_import = partial(
             import_domains,
-            entries if name is None and not is_billed else whole,
-            wish,
+            entries if name is None and not is_billed else all_entries,
+            request,
             imports=services.imports,
             publisher=services.publisher,
             keep=target.keep,
             dry_run=dry_run,
         )
-        report, stopped = _watched(step, entries, size, quiet=as_json)
-    _print_report(report, stopped, entries, dry_run=dry_run, as_json=as_json)
-    if stopped:
-        sys.exit(INTERRUPTED if stopped == STOPPED_BY_HAND else 1)
+        report, stop_reason = _run_with_progress(run_import, entries, size, quiet=as_json)
+    _print_report(report, stop_reason, entries, dry_run=dry_run, as_json=as_json)
+    if stop_reason:
+        sys.exit(INTERRUPTED if stop_reason == STOPPED_BY_HAND else 1)
     if not report.valid:
-        raise PpcFetchError(_nothing_in(file, entries))
+        raise PpcFetchError(_no_domains_message(file, entries))
 
 
-def _print_price(services: CommandServices, entries: Sequence[Entry], wish: BulkRequest) -> None:
-    """Say what a provider will bill, before anything is requested."""
+def _print_cost(services: CommandServices, entries: Sequence[Entry], request: BulkRequest) -> None:
+    """Print what a paid provider of ad data will charge, before anything is queued."""
     domains = {entry.domain for entry in entries if entry.domain}
-    cost = services.catalogue.read(read_cost, domains, wish.window, wish.reach)
+    cost = services.catalogue.read(read_cost, domains, request.window, request.reach)
     if cost.searches:
         click.echo(f"These checks cost {cost.describe(is_unattended=True)}.", err=True)
 
 
-def _watched(
-    step: Callable[..., Report], entries: DomainList, size: int | None, *, quiet: bool
+def _run_with_progress(
+    run_import: Callable[..., Report], entries: DomainList, size: int | None, *, quiet: bool
 ) -> tuple[Report, str | None]:
-    """Import with a progress bar; return what was done, and why it stopped before the end."""
+    """Import with a progress bar. Return the result, and the reason if it stopped early."""
     report = Report()
     with progress_bar("{task.fields[line]:,} lines", quiet=quiet) as bar:
         task = bar.add_task("importing", total=size, line=0)
 
-        def note(newest: Report) -> None:
+        def on_progress(latest_report: Report) -> None:
             nonlocal report
-            report = newest
+            report = latest_report
             bar.update(task, completed=entries.text.size, line=report.lines)
 
         try:
-            step(told=note)
+            run_import(told=on_progress)
         except KeyboardInterrupt:
             return report, STOPPED_BY_HAND
         except (Unavailable, NotAllowedNow, OSError) as error:
@@ -138,13 +146,15 @@ def _watched(
 
 @dataclass(frozen=True, slots=True)
 class Target:
-    """Where imported domains are kept, and whose turn their checks take."""
+    """On whose behalf domains are imported, and where they are saved."""
 
     requester: str
+    """The key, such as `user:7`, by which the queue serves jobs round-robin."""
     keep: Callable[[Sequence[DomainName]], object] = lambda _domains: None
+    """Saves a batch of domains in the user's list, if there is one."""
 
 
-def _target(
+def _prepare_target(
     services: CommandServices,
     name: str | None,
     email: str | None,
@@ -153,9 +163,12 @@ def _target(
     role: str | None,
     dry_run: bool,
 ) -> Target:
-    """Return a person's list, which is created if there is none. Raises: PpcFetchError."""
+    """Return the import's target, creating the user's list `name` if necessary.
+
+    Raises: PpcFetchError if the user does not exist, or the domains do not fit.
+    """
     if name is None or email is None:
-        # With a requester of its own, a short list does not wait for a long one.
+        # Each import gets its own requester, so that a short one does not wait for a long one.
         requester = f"import:{uuid.uuid4().hex[:12]}"
         return Target(requester)
     account = services.users.by_email(EmailAddress.parse(email))
@@ -164,38 +177,39 @@ def _target(
     owner = account.user.id
     domains = [*dict.fromkeys(entry.domain for entry in entries if entry.domain)]
     rivals = _rivals_among(entries)
-    list_id = services.lists.named(owner, name)
-    services.lists.require_room(list_id, owner, domains)
+    existing_id = services.lists.named(owner, name)
+    services.lists.require_room(existing_id, owner, domains)
     if dry_run or not domains:
         return Target(requester_of(owner))
-    kept = list_id or services.lists.create(owner, name)
+    list_id = existing_id or services.lists.create(owner, name)
 
     def keep(batch: Sequence[DomainName]) -> None:
-        services.lists.add(kept, owner, batch, [one for one in batch if one in rivals])
+        services.lists.add(list_id, owner, batch, [domain for domain in batch if domain in rivals])
         if role:
-            services.lists.set_role(kept, owner, batch, Role(role))
+            services.lists.set_role(list_id, owner, batch, Role(role))
 
     return Target(requester_of(owner), keep)
 
 
 def _rivals_among(entries: Sequence[Entry]) -> frozenset[DomainName]:
+    """Return the domains that the file labels as a rival and never as a client."""
     clients = {entry.domain for entry in entries if entry.is_rival is False}
     return frozenset(entry.domain for entry in entries if entry.domain and entry.is_rival) - clients
 
 
-def _whole(entries: DomainList) -> Sequence[Entry]:
-    """Return all entries, so that a list is refused before anything is stored."""
-    whole, domains = [], set()
+def _read_all(entries: DomainList) -> Sequence[Entry]:
+    """Read all entries, so that an oversized list is rejected before anything is stored."""
+    all_entries, domains = [], set()
     for entry in entries:
-        whole.append(entry)
+        all_entries.append(entry)
         if entry.domain:
             domains.add(entry.domain)
-            _require_room(len(domains))
-    return whole
+            _check_list_size(len(domains))
+    return all_entries
 
 
-def _require_room(domains: int) -> None:
-    if domains > MAX_DOMAINS:
+def _check_list_size(domain_count: int) -> None:
+    if domain_count > MAX_DOMAINS:
         raise PpcFetchError(
             f"a list can have at most {MAX_DOMAINS:,} domains, so nothing was imported:"
             " split the file into several lists, or leave out --list"
@@ -203,14 +217,14 @@ def _require_room(domains: int) -> None:
 
 
 def print_reading(entries: DomainList) -> None:
-    """Say on standard error which columns were read, which others there are, and any doubts."""
+    """Print to standard error which columns were read or skipped, and the parser's warnings."""
     if entries.columns:
         click.echo(f"Read as {entries.description}.", err=True)
-    for one in entries.columns:
-        if not one.taken:
-            count = plural(one.domains, "{} domain", "{} domains")
+    for col in entries.columns:
+        if not col.taken:
+            count = plural(col.domains, "{} domain", "{} domains")
             click.echo(
-                f"Not read: --column {shlex.quote(one.name)} has {count}, such as {one.example}.",
+                f"Not read: --column {shlex.quote(col.name)} has {count}, such as {col.example}.",
                 err=True,
             )
     for note in entries.notes:
@@ -219,10 +233,10 @@ def print_reading(entries: DomainList) -> None:
 
 @contextmanager
 def reading(file: Path, column: str | Sequence[str] | None = None) -> Iterator[DomainList]:
-    """Open a list. Raises: PpcFetchError if it cannot be read as text."""
+    """Open and parse a file of domains. Raises: PpcFetchError if it cannot be read as text."""
     try:
         if str(file) == "-":
-            if not sys.stdin:  # it was closed when we were started
+            if not sys.stdin:  # Closed before the process started.
                 raise PpcFetchError("standard input is closed")
             yield DomainList(sys.stdin.buffer, column, is_utf8=True)
             return
@@ -230,14 +244,14 @@ def reading(file: Path, column: str | Sequence[str] | None = None) -> Iterator[D
             source = file.open("rb")
         with source:
             yield DomainList(source, column)
-    except UnknownColumn as unknown:
-        raise click.BadParameter(str(unknown), param_hint="--column") from None
+    except UnknownColumn as column_error:
+        raise click.BadParameter(str(column_error), param_hint="--column") from None
     except NotText as error:
         raise PpcFetchError(f"{file}: {error}") from None
 
 
-def _nothing_in(file: Path, entries: DomainList) -> str:
-    """Return what a list looks like in which nothing was understood."""
+def _no_domains_message(file: Path, entries: DomainList) -> str:
+    """Return the error message for a file in which no domain was found."""
     name = "standard input" if str(file) == "-" else str(file)
     if not entries.beginning:
         return f"{name} contains no domains: it is empty"
@@ -250,11 +264,11 @@ def _nothing_in(file: Path, entries: DomainList) -> str:
 def _print_report(
     report: Report, stopped: str | None, entries: DomainList, *, dry_run: bool, as_json: bool
 ) -> None:
-    """Print what became of the lines, and with which one to continue after an interruption."""
-    following = report.lines + 1 if stopped else None
+    """Print the counts, the rejected lines and, after an interruption, the line to resume at."""
+    next_line = report.lines + 1 if stopped else None
     if as_json:
-        refused = [{"line": one.line, "reason": one.reason} for one in report.refused]
-        rest = {
+        refused = [{"line": entry.line, "reason": entry.reason} for entry in report.refused]
+        details = {
             "valid": report.valid,
             "refused": refused,
             "dry_run": dry_run,
@@ -262,11 +276,11 @@ def _print_report(
             "columns": [*map(asdict, entries.columns)],
             "notes": entries.notes,
         }
-        print_json({**asdict(report), **rest, "stopped": stopped, "continue_at": following})
+        print_json({**asdict(report), **details, "stopped": stopped, "continue_at": next_line})
         return
     print_reading(entries)
-    for one in report.refused[:SHOWN]:
-        click.echo(f"line {one.line:,}: {one.reason}", err=True)
+    for entry in report.refused[:SHOWN]:
+        click.echo(f"line {entry.line:,}: {entry.reason}", err=True)
     if report.refusals > SHOWN:
         click.echo(f"and {report.refusals - SHOWN:,} more; --json lists them", err=True)
     if report.valid or stopped:
@@ -277,7 +291,7 @@ def _print_report(
         )
     if stopped:
         click.echo(
-            f"Stopped before line {following:,}: {stopped}. To continue there, run the same command"
+            f"Stopped before line {next_line:,}: {stopped}. To continue there, run the same command"
             " again: it skips what has been requested.",
             err=True,
         )

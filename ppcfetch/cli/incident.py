@@ -1,4 +1,8 @@
-"""`ppcfetch incident`: replay three well-known outages, and show that ppcfetch prevents them."""
+"""`ppcfetch incident`: replay three well-known job queue outages that ppcfetch prevents.
+
+Each scenario in `ppcfetch.incidents` runs with a naive queue ("the usual code") and then with ours,
+on temporary servers (the *rig*). A *lease* is a worker's expiring right to run a job.
+"""
 
 import sys
 import time
@@ -42,15 +46,15 @@ def incident(name: str, lease_seconds: float, *, as_json: bool) -> None:
     """
     results = []
     with open_rig(lease_seconds, _print_line) as rig:
-        for one in INCIDENTS if name == ALL else [name]:
-            began = time.monotonic()
-            _print_line(f"Replaying {one} …")
-            replay = INCIDENTS[one](rig)
-            seconds = round(time.monotonic() - began, 1)
+        for scenario in INCIDENTS if name == ALL else [name]:
+            started_at = time.monotonic()
+            _print_line(f"Replaying {scenario} …")
+            replay = INCIDENTS[scenario](rig)
+            seconds = round(time.monotonic() - started_at, 1)
             timing = {"lease_seconds": lease_seconds, "seconds": seconds}
             results.append({**asdict(replay), "holds": replay.holds, **timing})
             if not as_json:
-                _print(replay)
+                _print_comparison(replay)
             if not replay.shown:
                 _print_line(NOT_SHOWN)
     if as_json:
@@ -62,7 +66,7 @@ def _print_line(text: str) -> None:
     click.echo(text, err=True)
 
 
-def _print(replay: Replay) -> None:
+def _print_comparison(replay: Replay) -> None:
     rows = [
         {"figure": name.replace("_", " "), "the usual code": naive, "ppcfetch": replay.ours[name]}
         for name, naive in replay.naive.items()

@@ -1,4 +1,9 @@
-"""`ppcfetch jobs` lists jobs, `cancel` stops them, and `dead` handles those that failed."""
+"""`ppcfetch jobs`, `cancel` and `dead`: list, cancel, retry and discard background jobs.
+
+Most jobs read a domain's ads page by page (a *check*, or *fetch*). Jobs are rows in PostgreSQL,
+announced to workers by Redis messages. A *dead* job has failed permanently and waits for an
+operator; its messages are kept as dead letters (`services.letters`).
+"""
 
 import sys
 from collections.abc import Sequence
@@ -34,8 +39,8 @@ from ppcfetch.wiring.commands import open_commands
 from ppcfetch.wiring.kinds import KINDS
 
 DEAD = frozenset({JobState.DEAD})
-_REPORT_EVERY = 5_000
-"""Checks between two lines of progress, where there is no terminal for a bar."""
+_PROGRESS_INTERVAL = 5_000
+"""Without a terminal for a progress bar, a line is printed after this many checks."""
 
 pool_option = click.option("--pool", type=POOL, help="Only of this pool.")
 after_option = click.option("--after", type=JOB, help="Continue after this job.")
@@ -65,42 +70,43 @@ def jobs(
     as_json: bool,
 ) -> None:
     """List jobs, newest first; `ppcfetch explain JOB` says more about one."""
-    wanted = JobFilter(
+    job_filter = JobFilter(
         states=frozenset(map(JobState, states)),
         pool=Pool(pool) if pool else None,
         domain=parse_target(domain) if domain else None,
         after=after,
     )
     with open_commands(load_settings()) as services:
-        found = services.jobs.newest(wanted, limit + 1)
-    rows = [_row(job, whole=as_json) for job in found[:limit]]
+        matches = services.jobs.newest(job_filter, limit + 1)
+    rows = [_job_row(job, as_json=as_json) for job in matches[:limit]]
     print_wide_rows(rows, as_json=as_json, title="Jobs", empty="There are no such jobs.")
-    _say_if_cut(found, limit)
+    _warn_if_truncated(matches, limit)
 
 
-def _say_if_cut(found: Sequence[JobView], limit: int) -> None:
-    if len(found) > limit:
-        rest = f"raise --limit, or continue with --after {found[limit - 1].id}"
-        click.echo(f"There are more jobs than the {limit:,} shown: {rest}.", err=True)
+def _warn_if_truncated(matches: Sequence[JobView], limit: int) -> None:
+    if len(matches) > limit:
+        hint = f"raise --limit, or continue with --after {matches[limit - 1].id}"
+        click.echo(f"There are more jobs than the {limit:,} shown: {hint}.", err=True)
 
 
-def _row(job: JobView, *, whole: bool) -> dict[str, object]:
-    # A job that rests has stored why, without having failed.
-    rests = job.state in {JobState.QUEUED, JobState.RUNNING} and not job.attempts
+def _job_row(job: JobView, *, as_json: bool) -> dict[str, object]:
+    """Return a job's table row, or with `as_json` its more detailed JSON object."""
+    # A postponed job has no failed attempts; its `error` is the reason for waiting.
+    is_postponed = job.state in {JobState.QUEUED, JobState.RUNNING} and not job.attempts
     row = {
         "job": job.id,
         "state": str(job.state),
         "pool": str(job.pool),
-        "kind": job.kind if whole else describe_kind(job.kind),
+        "kind": job.kind if as_json else describe_kind(job.kind),
         "subject": job.subject,
         "pages": job.pages,
         "asked_at": job.created_at,
         "error": job.error,
     }
-    if not whole:
+    if not as_json:
         if job.state is JobState.RUNNING and job.holder:
             row["state"] = f"running on {job.holder}"
-        return {**row, "error": f"waiting: {job.error}"} if rests and job.error else row
+        return {**row, "error": f"waiting: {job.error}"} if is_postponed and job.error else row
     return {
         **row,
         "fetch": job.fetch_id,
@@ -132,30 +138,31 @@ def _cancel(jobs: Sequence[int], reason: str | None, *, imports: bool, as_json: 
         raise click.UsageError("Name the jobs, or choose them by --imports.")
     action = by_this_user(Action.CANCEL, reason)
     if imports:
-        _call_off_imports(action, as_json=as_json)
+        _cancel_imports(action, as_json=as_json)
         return
     with open_commands(load_settings()) as services:
         results = [cancel_job(services.writing, KINDS, job, action) for job in dict.fromkeys(jobs)]
     _print_results(results, "was cancelled", as_json=as_json)
 
 
-def _call_off_imports(action: OperatorAction, *, as_json: bool) -> None:
-    called_off = 0
+def _cancel_imports(action: OperatorAction, *, as_json: bool) -> None:
+    """Cancel the checks that `ppcfetch import` queued, unless somebody else also needs them."""
+    cancelled = 0
     with open_commands(load_settings()) as services:
         if checks := services.catalogue.read(read_imported_checks):
             services.audit.note(action, "imports")
         with progress_bar("{task.completed:,} of {task.total:,} checks", quiet=as_json) as bar:
             task = bar.add_task("calling off", total=len(checks))
-            for looked_at, so_far in call_off(services.writing, checks):
-                called_off = so_far
-                bar.update(task, completed=looked_at)
-                if bar.disable and not as_json and looked_at % _REPORT_EVERY == 0:
-                    click.echo(f"{looked_at:,} of {len(checks):,} checks …", err=True)
+            for processed, cancelled_so_far in call_off(services.writing, checks):
+                cancelled = cancelled_so_far
+                bar.update(task, completed=processed)
+                if bar.disable and not as_json and processed % _PROGRESS_INTERVAL == 0:
+                    click.echo(f"{processed:,} of {len(checks):,} checks …", err=True)
         kept = len(set(checks).intersection(services.catalogue.read(read_imported_checks)))
     if as_json:
-        print_json({"cancelled": called_off, "kept": kept})
+        print_json({"cancelled": cancelled, "kept": kept})
     elif checks:
-        click.echo(f"{called_off:,} called off; {kept:,} kept for a person, a list or a watch")
+        click.echo(f"{cancelled:,} called off; {kept:,} kept for a person, a list or a watch")
     else:
         click.echo("No check of an import is queued or running.")
 
@@ -182,20 +189,20 @@ def list_(
     as_json: bool,
 ) -> None:
     """List the dead jobs that need a decision, newest first."""
-    wanted = JobFilter(
+    job_filter = JobFilter(
         states=DEAD,
         pool=Pool(pool) if pool else None,
         after=after,
         only_undecided=not with_discarded,
     )
     with open_commands(load_settings()) as services:
-        found = [] if unreadable else services.jobs.newest(wanted, limit + 1)
-        dead_jobs = found[:limit]
-        price = services.catalogue.read(describe_retry_price, [job.id for job in dead_jobs])
+        matches = [] if unreadable else services.jobs.newest(job_filter, limit + 1)
+        dead_jobs = matches[:limit]
+        retry_cost = services.catalogue.read(describe_retry_price, [job.id for job in dead_jobs])
         if unreadable:
             rows = [
-                {"id": one.id, "at": one.at, "reason": one.reason, "raw": repr(one.raw)}
-                for one in services.letters.unreadable()
+                {"id": letter.id, "at": letter.at, "reason": letter.reason, "raw": repr(letter.raw)}
+                for letter in services.letters.unreadable()
             ]
         else:
             rows = [
@@ -214,9 +221,9 @@ def list_(
                 for job in dead_jobs
             ]
     print_wide_rows(rows, as_json=as_json, title="Dead", empty="There are none.")
-    if price and not as_json:
-        click.echo(price)
-    _say_if_cut(found, limit)
+    if retry_cost and not as_json:
+        click.echo(retry_cost)
+    _warn_if_truncated(matches, limit)
 
 
 @dead.command()
@@ -235,25 +242,30 @@ def show(job: int, *, as_json: bool) -> None:
         actions = services.audit.about(job_target(job))
     if as_json:
         details = {"letters": list(map(asdict, letters)), "actions": list(map(asdict, actions))}
-        deeds = with_earlier_names(details["actions"])
-        print_json({"job": asdict(view) | UNSPLIT_JOB, **details, "deeds": deeds})
+        legacy_actions = with_earlier_names(details["actions"])
+        print_json({"job": asdict(view) | UNSPLIT_JOB, **details, "deeds": legacy_actions})
         return
-    facts = [
-        # As text, since a number would move the column to the right.
+    field_rows = [
+        # Convert numbers to text, or the whole column would be right-aligned.
         {"": name.replace("_", " "), "value": str(value) if isinstance(value, int) else value}
         for name, value in asdict(view).items()
     ]
     messages = [
-        {"at": one.at, "message": one.message_id, "deliveries": one.deliveries, "why": one.reason}
-        for one in letters
+        {
+            "at": letter.at,
+            "message": letter.message_id,
+            "deliveries": letter.deliveries,
+            "why": letter.reason,
+        }
+        for letter in letters
     ]
-    done = [
-        {"at": one.at, "by": one.action.who, "action": one.action.action, "why": one.action.reason}
-        for one in actions
+    audit_rows = [
+        {"at": log.at, "by": log.action.who, "action": log.action.action, "why": log.action.reason}
+        for log in actions
     ]
-    print_rows(facts, as_json=False, title=f"Job {job}", empty="")
+    print_rows(field_rows, as_json=False, title=f"Job {job}", empty="")
     print_rows(messages, as_json=False, title="Messages", empty="Redis has no message of it.")
-    print_rows(done, as_json=False, title="Operators", empty="No operator has changed it.")
+    print_rows(audit_rows, as_json=False, title="Operators", empty="No operator has changed it.")
 
 
 @dead.command()
@@ -285,13 +297,13 @@ def retry(
     if bool(jobs) == bool(all_ or error or since):
         raise click.UsageError("Name the jobs, or choose them by --all, --error or --since.")
     since = since and since.replace(tzinfo=UTC)
-    wanted = JobFilter(states=DEAD, only_undecided=True, error=error, since=since)
+    job_filter = JobFilter(states=DEAD, only_undecided=True, error=error, since=since)
     with open_commands(load_settings()) as services:
-        chosen = jobs or [job.id for job in reversed(services.jobs.newest(wanted))]
-        if price := services.catalogue.read(describe_retry_price, chosen):
-            click.echo(price, err=True)
+        job_ids = jobs or [job.id for job in reversed(services.jobs.newest(job_filter))]
+        if retry_cost := services.catalogue.read(describe_retry_price, job_ids):
+            click.echo(retry_cost, err=True)
         results = retry_dead(
-            chosen,
+            job_ids,
             by_this_user(Action.RETRY, reason),
             from_start=from_start,
             dead_jobs=services.dead_jobs,
@@ -316,9 +328,9 @@ def discard(jobs: Sequence[int], reason: str, *, as_json: bool) -> None:
 def _print_results(results: Sequence[Result], verb: str, *, as_json: bool) -> None:
     """Print the result of each job; exit with 1 if one was refused."""
     if as_json:
-        print_json([asdict(one) for one in results])
+        print_json([asdict(result) for result in results])
     else:
-        for one in results:
-            refused = f"was not changed: {one.refused}" if one.refused else ""
-            click.echo(f"Job {one.job} {refused or verb}.", err=bool(refused))
-    sys.exit(any(one.refused for one in results))
+        for result in results:
+            refused = f"was not changed: {result.refused}" if result.refused else ""
+            click.echo(f"Job {result.job} {refused or verb}.", err=bool(refused))
+    sys.exit(any(result.refused for result in results))

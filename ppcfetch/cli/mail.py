@@ -1,4 +1,4 @@
-"""`ppcfetch mail test`: try the settings for mail."""
+"""`ppcfetch mail test`: send a test e-mail to verify the mail settings. `setup` does so too."""
 
 import click
 
@@ -23,7 +23,7 @@ def test(address: str) -> None:
 
 
 def send_test_mail(settings: Settings, address: str) -> str:
-    """Send a test message, and return what to tell the person. Raises: PpcFetchError."""
+    """Send a test e-mail, and return a confirmation to print. Raises: PpcFetchError."""
     server = settings.mail_server
     if server is None:
         raise ConfigurationError("PPCFETCH_MAIL_URL is not set, so no mail is sent")

@@ -1,6 +1,7 @@
-"""People: `ppcfetch user` for those who can sign in, `ppcfetch hide` for those named in ads.
+"""`ppcfetch user` manages user accounts, and `ppcfetch hide` hides an advertiser's name.
 
-Passwords are best typed or read from standard input: others can see arguments.
+An *operator* administers the site; a *colleague* may edit the team's domain lists. Passwords should
+come from a prompt or standard input, because other users of the machine can see arguments.
 """
 
 import sys
@@ -51,20 +52,20 @@ def user() -> None:
 def list_users(*, as_json: bool) -> None:
     """List all accounts."""
     with open_commands(load_settings()) as services:
-        people = services.catalogue.read(list_people)
+        accounts = services.catalogue.read(list_people)
     rows = [
         {
-            "id": one.id,
-            "email": one.email,
-            "operator": one.operator,
-            "disabled": one.disabled_at is not None,
-            "created_at": one.created_at,
-            "last_seen": one.last_seen,
-            "keys": one.keys,
-            "colleague": one.colleague,
-            "second_factor": one.has_second_factor,
+            "id": account.id,
+            "email": account.email,
+            "operator": account.operator,
+            "disabled": account.disabled_at is not None,
+            "created_at": account.created_at,
+            "last_seen": account.last_seen,
+            "keys": account.keys,
+            "colleague": account.colleague,
+            "second_factor": account.has_second_factor,
         }
-        for one in people
+        for account in accounts
     ]
     print_rows(rows, as_json=as_json, title="Accounts", empty="There are no accounts yet.")
 
@@ -111,7 +112,7 @@ def add(
         )
     with open_commands(settings) as services:
         action = by_this_user(Action.ADD_USER, None)
-        made = create_account(
+        added = create_account(
             services.writing,
             email,
             password,
@@ -120,12 +121,12 @@ def add(
             operator=operator,
             colleague=colleague,
         )
-        address = None if password else _link(settings, services, made, INVITATION_LIFE)
+        url = None if password else _create_link(settings, services, added, INVITATION_LIFE)
     if as_json:
-        print_json({"id": made.id, "email": made.email, "operator": made.operator, "link": address})
+        print_json({"id": added.id, "email": added.email, "operator": added.operator, "link": url})
         return
-    click.echo(f"{made.email} has an account{' and is an operator' if made.operator else ''}.")
-    _print_link(address, INVITATION_LIFE)
+    click.echo(f"{added.email} has an account{' and is an operator' if added.operator else ''}.")
+    _print_link(url, INVITATION_LIFE)
 
 
 @user.command()
@@ -138,24 +139,24 @@ def password(email: str, *, link: bool, as_json: bool) -> None:
     You are asked for the password. If you give none, a link is printed.
     """
     settings = load_settings()
-    new = None if link else _ask_for_password()
-    address = None
+    new_password = None if link else _ask_for_password()
+    url = None
     with open_commands(settings) as services:
-        account = _account(services, email)
-        if new:
+        account = _require_account(services, email)
+        if new_password:
             passwords = Passwords()
-            passwords.check(new, email=account.user.email)
-            services.users.set_password(account.user.id, passwords.hash(new))
+            passwords.check(new_password, email=account.user.email)
+            services.users.set_password(account.user.id, passwords.hash(new_password))
         else:
-            address = _link(settings, services, account.user, invitation_life(account))
+            url = _create_link(settings, services, account.user, invitation_life(account))
         action = by_this_user(Action.SET_PASSWORD, None)
         services.audit.note(action, user_target(account.user.id))
     if as_json:
-        print_json({"email": account.user.email, "changed": address is None, "link": address})
+        print_json({"email": account.user.email, "changed": url is None, "link": url})
         return
-    if address is None:
+    if url is None:
         click.echo(f"{account.user.email} has a new password and was signed out everywhere.")
-    _print_link(address, invitation_life(account))
+    _print_link(url, invitation_life(account))
 
 
 @user.command()
@@ -166,7 +167,7 @@ def password(email: str, *, link: bool, as_json: bool) -> None:
 def operator(email: str, reason: str | None, *, undo: bool, as_json: bool) -> None:
     """Make EMAIL an operator."""
     action = Action.REMOVE_OPERATOR if undo else Action.MAKE_OPERATOR
-    _change(email, action, reason, as_json=as_json)
+    _apply_change(email, action, reason, as_json=as_json)
 
 
 @user.command()
@@ -177,7 +178,7 @@ def operator(email: str, reason: str | None, *, undo: bool, as_json: bool) -> No
 def colleague(email: str, reason: str | None, *, undo: bool, as_json: bool) -> None:
     """Make EMAIL a colleague, who can edit the team's lists but has no rights in the console."""
     action = Action.REMOVE_COLLEAGUE if undo else Action.MAKE_COLLEAGUE
-    _change(email, action, reason, as_json=as_json)
+    _apply_change(email, action, reason, as_json=as_json)
 
 
 @user.command()
@@ -186,7 +187,7 @@ def colleague(email: str, reason: str | None, *, undo: bool, as_json: bool) -> N
 @json_option
 def disable(email: str, reason: str | None, *, as_json: bool) -> None:
     """Sign EMAIL out at once, and refuse its password and API keys. Nothing is deleted."""
-    _change(email, Action.DISABLE_USER, reason, as_json=as_json)
+    _apply_change(email, Action.DISABLE_USER, reason, as_json=as_json)
 
 
 @user.command()
@@ -195,7 +196,7 @@ def disable(email: str, reason: str | None, *, as_json: bool) -> None:
 @json_option
 def enable(email: str, reason: str | None, *, as_json: bool) -> None:
     """Let EMAIL sign in again, and its API keys work again."""
-    _change(email, Action.ENABLE_USER, reason, as_json=as_json)
+    _apply_change(email, Action.ENABLE_USER, reason, as_json=as_json)
 
 
 @user.command()
@@ -226,11 +227,11 @@ def _change_address(email: str, new: str, reason: str | None, *, as_json: bool) 
     address, action = EmailAddress.parse(new), by_this_user(Action.CHANGE_ADDRESS, reason)
     settings, link = load_settings(), None
     with open_commands(settings) as services:
-        account = _account(services, email)
+        account = _require_account(services, email)
         AddressChanges(services.writing).change(account.user, address, action)
         is_invited = account.is_unused and not account.is_disabled
         if is_invited and settings.mail_server is None:
-            link = _link(settings, services, account.user, INVITATION_LIFE)
+            link = _create_link(settings, services, account.user, INVITATION_LIFE)
     if as_json:
         print_json({"email": address.text, "changed": True} | ({"link": link} if link else {}))
         return
@@ -249,8 +250,8 @@ def _reset_second_factor(email: str, reason: str | None, *, as_json: bool) -> No
     address, action = EmailAddress.parse(email), by_this_user(Action.RESET_SECOND_FACTOR, reason)
     with open_commands(load_settings()) as services:
         reset_second_factor(services.writing, address, action)
-    words = "has no second factor now, and was signed out"
-    _print_done(address, words, as_json=as_json, second_factor=False)
+    message = "has no second factor now, and was signed out"
+    _print_done(address, message, as_json=as_json, second_factor=False)
 
 
 @user.command("require-second-factor")
@@ -268,7 +269,7 @@ def _require_second_factor(reason: str | None, *, undo: bool, as_json: bool) -> 
         click.echo(f"A second factor is now {'optional' if undo else 'required of everybody'}.")
 
 
-def _account(services: CommandServices, email: str) -> Account:
+def _require_account(services: CommandServices, email: str) -> Account:
     account = services.users.by_email(EmailAddress.parse(email))
     if account is None:
         raise NotFound(f"there is no account for {email}; see `ppcfetch user list`")
@@ -283,51 +284,57 @@ DONE = {
     Action.DISABLE_USER: ("is disabled and was signed out", {"disabled": True}),
     Action.ENABLE_USER: ("can sign in", {"disabled": False}),
 }
+"""Maps each account change to its confirmation text and its JSON fields."""
 
 
-def _change(email: str, action: Action, reason: str | None, *, as_json: bool) -> None:
+def _apply_change(email: str, action: Action, reason: str | None, *, as_json: bool) -> None:
     address = EmailAddress.parse(email)
     with open_commands(load_settings()) as services:
         change_user(services.writing, address, by_this_user(action, reason))
-    words, facts = DONE[action]
-    _print_done(address, words, as_json=as_json, **facts)
+    message, fields = DONE[action]
+    _print_done(address, message, as_json=as_json, **fields)
 
 
-def _print_done(address: EmailAddress, words: str, *, as_json: bool, **facts: bool) -> None:
+def _print_done(address: EmailAddress, message: str, *, as_json: bool, **fields: bool) -> None:
     if as_json:
-        print_json({"email": address.text, **facts})
+        print_json({"email": address.text, **fields})
     else:
-        click.echo(f"{address.text} {words}.")
+        click.echo(f"{address.text} {message}.")
 
 
 def _ask_for_password() -> str | None:
-    """Return what was typed, or the first line of standard input; None if that is empty."""
+    """Prompt for a password, or read a line of piped input. Return None if it is empty."""
     if not sys.stdin.isatty():
         return sys.stdin.readline().rstrip("\r\n") or None
-    given: str = click.prompt(
+    password: str = click.prompt(
         "Password (leave empty for a link)", default="", hide_input=True, show_default=False
     )
-    if given:
-        click.prompt("Repeat it", hide_input=True, value_proc=lambda again: _same(given, again))
-    return given or None
+    if password:
+        click.prompt(
+            "Repeat it", hide_input=True, value_proc=lambda again: _require_match(password, again)
+        )
+    return password or None
 
 
-def _same(given: str, again: str) -> str:
-    if again != given:
+def _require_match(password: str, repeated: str) -> str:
+    if repeated != password:
         raise click.UsageError("The two passwords differ.")
-    return given
+    return password
 
 
-def _link(settings: Settings, services: CommandServices, owner: User, life: timedelta) -> str:
-    token = PasswordLinks(services.writing).create(owner.id, life=life)
+def _create_link(
+    settings: Settings, services: CommandServices, owner: User, lifetime: timedelta
+) -> str:
+    """Create a single-use URL at which the user can set a password."""
+    token = PasswordLinks(services.writing).create(owner.id, life=lifetime)
     return f"{settings.links_to}/password/{token}"
 
 
-def _print_link(address: str | None, life: timedelta) -> None:
-    if address is not None:
-        click.echo(f"This link sets the password. It works once, within {duration(life)}:")
-        click.echo(address)
-        if is_local_link(address):
+def _print_link(url: str | None, lifetime: timedelta) -> None:
+    if url is not None:
+        click.echo(f"This link sets the password. It works once, within {duration(lifetime)}:")
+        click.echo(url)
+        if is_local_link(url):
             click.echo("It opens only on this computer. For others, see docs/servers.md.", err=True)
 
 

@@ -1,4 +1,8 @@
-"""Pause and resume a pool, and manage the consumer names of its workers."""
+"""`ppcfetch pause`, `resume` and `consumers`: operator commands for the worker pools.
+
+There are two pools: `interactive` for jobs that a user is waiting for, and `bulk` for background
+work. Each worker reads its pool's Redis stream under a *consumer* name, such as `bulk.1`.
+"""
 
 from collections.abc import Sequence
 from contextlib import suppress
@@ -39,11 +43,11 @@ def pause(pool: str, reason: str | None, *, as_json: bool, length: str | None = 
     With --for, the pause ends by itself and raises no alarm. Pausing again replaces the end.
     """
     try:
-        lasts = None if length is None else parse_pause_length(length)
+        duration = None if length is None else parse_pause_length(length)
     except NotAllowedNow as refusal:
         raise click.BadParameter(str(refusal), param_hint="--for") from None
     with open_commands(load_settings()) as services:
-        changed = services.pauses.pause(Pool(pool), by_this_user(Action.PAUSE, reason), lasts)
+        changed = services.pauses.pause(Pool(pool), by_this_user(Action.PAUSE, reason), duration)
         _print_state(pool, services.pauses.pause_of(Pool(pool)), changed=changed, as_json=as_json)
 
 
@@ -58,20 +62,21 @@ def resume(pool: str, reason: str | None, *, as_json: bool) -> None:
         _print_state(pool, services.pauses.pause_of(Pool(pool)), changed=changed, as_json=as_json)
 
 
-def _print_state(pool: str, now: Pause | None, *, changed: bool, as_json: bool) -> None:
+def _print_state(pool: str, active_pause: Pause | None, *, changed: bool, as_json: bool) -> None:
+    """Print whether the pool is paused. `changed` is False if the command had no effect."""
     already = "" if changed else " already"
     if as_json:
-        paused = now and {
-            "since": now.since,
-            "by": now.by,
-            "reason": now.reason,
-            "until": now.ends_at,
+        pause_fields = active_pause and {
+            "since": active_pause.since,
+            "by": active_pause.by,
+            "reason": active_pause.reason,
+            "until": active_pause.ends_at,
         }
-        print_json({"pool": pool, "changed": changed, "paused": paused})
-    elif now is None:
+        print_json({"pool": pool, "changed": changed, "paused": pause_fields})
+    elif active_pause is None:
         click.echo(f"The pool {pool} is running{already}.")
     else:
-        click.echo(f"The pool {pool} is paused{already}, {now.told}")
+        click.echo(f"The pool {pool} is paused{already}, {active_pause.told}")
 
 
 @click.group()
@@ -87,31 +92,32 @@ def list_(*, as_json: bool) -> None:
     A process that has missed a heartbeat is not alive. `ppcfetch status --workers` says more.
     """
     with open_commands(load_settings()) as services:
-        names = services.inspector.consumers()
+        all_consumers = services.inspector.consumers()
         workers: Sequence[Worker] = ()
         with suppress(PpcFetchError):  # The names can be listed without the database.
             workers = read_workers(services.reading, services.inspector).workers
-        ages = {one.name: one.heartbeat_age for one in workers}
-        silent = {worker.name for worker in workers if worker.state in {"silent", "gone"}}
+        heartbeat_ages = {worker.name: worker.heartbeat_age for worker in workers}
+        unresponsive = {worker.name for worker in workers if worker.state in {"silent", "gone"}}
         rows = [
             {
-                "pool": str(one.pool),
-                "name": one.name,
-                "held": one.held,
-                "heartbeat_age_seconds": _seconds(ages.get(one.name)),
-                # Before Redis 7.2 this is the time since the last message, and no sign of life.
-                **({"idle_seconds": _seconds(one.idle)} if as_json else {}),
-                "process": one.owner,
-                "alive": one.owner is not None and one.name not in silent,
-                **({"incarnation": incarnation(one.owner)} if as_json else {}),
+                "pool": str(consumer.pool),
+                "name": consumer.name,
+                "held": consumer.held,
+                "heartbeat_age_seconds": _to_seconds(heartbeat_ages.get(consumer.name)),
+                # Before Redis 7.2, `idle` is the time since the last message, so a live worker may
+                # look idle.
+                **({"idle_seconds": _to_seconds(consumer.idle)} if as_json else {}),
+                "process": consumer.owner,
+                "alive": consumer.owner is not None and consumer.name not in unresponsive,
+                **({"incarnation": incarnation(consumer.owner)} if as_json else {}),
             }
-            for one in names
+            for consumer in all_consumers
         ]
     print_rows(rows, as_json=as_json, title="Consumers", empty="There are no consumers.")
 
 
-def _seconds(length: timedelta | None) -> float | None:
-    return None if length is None else round(length.total_seconds(), 1)
+def _to_seconds(duration: timedelta | None) -> float | None:
+    return None if duration is None else round(duration.total_seconds(), 1)
 
 
 @consumers.command()

@@ -1,9 +1,9 @@
-"""What `ppcfetch up` does in the database before it starts workers.
+"""Prepare the database before `ppcfetch up` starts the workers.
 
-`up` runs this file as a program, so that `up` need not keep the application's code in memory. With
-the argument `upgrade`, the program updates the schema. Without one, the program notes the source,
-sets up the demo, and prints a line of JSON, with a `warning` about the source if there is one.
-Both wait for a database that is only slow or locked.
+`up` runs this module as a subprocess, so that it need not keep the application's code in memory.
+With the argument `upgrade`, it migrates the schema. Without arguments, it records the source of ads
+(Google, a paid provider or the demo's emulator) and creates the demo's account and example domains.
+Both modes wait for a slow or locked database.
 """
 
 import json
@@ -43,10 +43,11 @@ from ppcfetch.wiring.local_stack import READY_SECONDS
 from ppcfetch.wiring.origin import refuse_unread_country, start_with
 
 _UNFINISHED_LOGIN = f"{DEMO_LOGIN}.unfinished"
-"""Holds the login until the demo is set up. The next start finishes what this one has left."""
+"""This file holds the demo's login until setup completes, so that an interrupted setup resumes."""
 
 
 def _prepare(settings: Settings) -> None:
+    """Record the source and set up the demo. Print any warning about the source as JSON."""
     with open_commands(settings) as services:
         refuse_unread_country(services.writing, why_country_is_unread())
         origin = start_with(services.writing, find_source(settings))
@@ -61,29 +62,30 @@ def _prepare(settings: Settings) -> None:
 
 
 def _set_up_demo(folder: Path, services: CommandServices, *, with_examples: bool) -> None:
-    """Create the demo's account in a folder without an operator, and a list if nobody has used it.
+    """Create the demo's account if there is no operator, and its list if it is the only user.
 
-    Each step can be repeated. The last one gives out the login, so nobody has deleted the list yet.
+    Every step is safe to repeat. The login file is published last, so a retry cannot recreate a
+    list that the user has deleted.
     """
-    kept, unfinished = folder / DEMO_LOGIN, folder / _UNFINISHED_LOGIN
+    login_file, pending_file = folder / DEMO_LOGIN, folder / _UNFINISHED_LOGIN
     account = services.users.by_email(EmailAddress(DEMO_EMAIL))
-    if kept.exists() or first_operator(services.writing, other_than=DEMO_EMAIL):
-        unfinished.unlink(missing_ok=True)
+    if login_file.exists() or first_operator(services.writing, other_than=DEMO_EMAIL):
+        pending_file.unlink(missing_ok=True)
         return
     if account is None:
         password = secrets.token_urlsafe(12)
-        files.write(unfinished, f"{DEMO_EMAIL}\n{password}\n")
+        files.write(pending_file, f"{DEMO_EMAIL}\n{password}\n")
         user = add_user(
             DEMO_EMAIL, password, operator=True, users=services.users, passwords=Passwords()
         )
-    elif unfinished.exists():
+    elif pending_file.exists():
         user = account.user
     else:  # The database was restored from a backup.
         return
     if with_examples and not services.users.has_others(user.id):
         _add_demo_list(services, user.id)
         _request_examples(services, EXAMPLES)
-    unfinished.replace(kept)
+    pending_file.replace(login_file)
 
 
 def _add_demo_list(services: CommandServices, user_id: int) -> None:
@@ -95,16 +97,16 @@ def _add_demo_list(services: CommandServices, user_id: int) -> None:
 
 
 def _remove_demo_list(services: CommandServices) -> None:
-    """Take the invented shops out of all lists. Delete the demo's list if nothing else is in it."""
+    """Remove the demo's shops from all domain lists, and delete the demo's list if it is unused."""
     lists, shops = services.lists, list(map(DomainName, (DEMO_CLIENT, *DEMO_RIVALS)))
-    for list_id, user_id in {one for shop in shops for one in lists.containing(shop)}:
+    for list_id, user_id in {ids for shop in shops for ids in lists.containing(shop)}:
         lists.remove(list_id, user_id, shops)
         if lists.named(user_id, DEMO_LIST) == list_id and lists.is_unused(list_id):
             lists.delete(list_id, user_id)
 
 
 def _request_examples(services: CommandServices, domains: tuple[str, ...]) -> None:
-    """Have the domains of the start page read in this order, so that a visitor finds them full."""
+    """Queue the example domains in order, so that their ads are there when a visitor opens them."""
     for example in domains:
         request_refresh(
             Request(DomainName(example), FetchReason.COMMAND),

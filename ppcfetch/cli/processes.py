@@ -1,4 +1,8 @@
-"""`ppcfetch web` and `transcribe`: processes that run until they are stopped."""
+"""`ppcfetch web` and `transcribe`: the long-running web server and OCR processes.
+
+Google's archive supplies many text ads only as screenshots. The transcriber extracts their text
+with OCR, so that they can be searched and compared.
+"""
 
 import os
 import signal
@@ -27,7 +31,7 @@ from ppcfetch.wiring.addresses import any_host_warning, find_addresses, may_tran
 from ppcfetch.wiring.site_server import PROCESSES, THREADS, gunicorn_arguments
 
 NICENESS = 10
-_IS_OFF = "PPCFETCH_TRANSCRIBE is false, so pictures are not read"
+_DISABLED_MESSAGE = "PPCFETCH_TRANSCRIBE is false, so pictures are not read"
 
 install_ocr_option = click.option(
     "--install-ocr",
@@ -48,11 +52,11 @@ def web(host: str | None, port: int | None, processes: int, threads: int) -> Non
     log_unknown_settings()
     settings = load_settings(host=host, port=port)
     find_addresses(settings)
-    secret_key(settings)
+    secret_key(settings)  # Both calls fail early if a required setting is missing.
     if warning := any_host_warning(settings):
         structlog.get_logger().warning("site.any_host", message="; ".join(warning))
     arguments = gunicorn_arguments(settings.host, settings.port, workers=processes, threads=threads)
-    # The site reads its settings again, and has to know the same address.
+    # gunicorn's processes load the settings again, and must see the same host.
     environment = os.environ | {"PPCFETCH_HOST": settings.host}
     os.execve(sys.executable, [sys.executable, "-m", "gunicorn", *arguments], environment)  # noqa: S606 - our own interpreter, no shell
 
@@ -80,7 +84,7 @@ def transcribe(
     """
     if idle_if_off and not may_transcribe(load_settings()):
         signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
-        click.echo(_IS_OFF, err=True)
+        click.echo(_DISABLED_MESSAGE, err=True)
         signal.pause()
     if install_ocr is None and (missing := missing_part()):
         raise ConfigurationError(missing)
@@ -95,26 +99,26 @@ def transcribe(
     settings = load_settings()
     if sample is None:
         if not may_transcribe(settings):
-            raise ConfigurationError(_IS_OFF)
+            raise ConfigurationError(_DISABLED_MESSAGE)
         logs.configure()
         os.nice(NICENESS)
     os.environ.setdefault("OMP_THREAD_LIMIT", "1")
     with ExitStack() as stack:
-        address = find_addresses(settings).database
+        database_url = find_addresses(settings).database
         application = with_release(TRANSCRIBER_CONNECTION)
-        engine = make_engine(address, application=application, pool_size=1, ping=False)
+        engine = make_engine(database_url, application=application, pool_size=1, ping=False)
         stack.callback(engine.dispose)
         if install_ocr is not None:
             ensure_engine(install_ocr, partial(announced, engine, "RapidOCR (being installed)"))
         if sample is not None:
             from ppcfetch.content.screenshots import PictureReader
 
-            read = stack.enter_context(PictureReader()).read
-            rows = [asdict(words or Words()) for words in read_sample(engine, read, sample)]
+            read_picture = stack.enter_context(PictureReader()).read
+            rows = [asdict(words or Words()) for words in read_sample(engine, read_picture, sample)]
             empty = "There are no pictures of text ads yet."
             print_rows(rows, as_json=as_json, title="Words in pictures", empty=empty)
             return
-        stopping = Event()  # First, or a signal during the reader's start would leave it behind.
+        stopping = Event()  # Handle signals first, or an early one would orphan the OCR process.
         on_signals((signal.SIGTERM, signal.SIGINT), stopping.set)
         reader = stack.enter_context(closing(ReaderProcess()))
         transcribe_all(

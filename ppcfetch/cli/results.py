@@ -1,4 +1,7 @@
-"""`ppcfetch show` and `ppcfetch export`: what is stored, as tables and files."""
+"""`ppcfetch show` prints statistics for domains, and `ppcfetch export` prints their ads.
+
+Both only query the *catalogue*, the read-only view of the ads already saved from Google's archive.
+"""
 
 import csv
 import sys
@@ -48,10 +51,10 @@ def show(
     """
     if not (domains or file or every):
         raise click.UsageError("name a domain, or use --from FILE or --all")
-    named = [*map(parse_target, domains)]
+    targets = [*map(parse_target, domains)]
     with open_commands(load_settings()) as services:
-        named += _listed(file, services.imports.stored)
-        rows = list(_rows(services.catalogue, None if every else named))
+        targets += _domains_in_file(file, services.imports.stored)
+        rows = list(_domain_rows(services.catalogue, None if every else targets))
     if as_csv:
         writer = csv.writer(sys.stdout)
         writer.writerow(field.name for field in fields(DomainRow))
@@ -59,8 +62,8 @@ def show(
     elif as_json:
         print_json([asdict(row) for row in rows])
     else:
-        told = [_short(row) for row in rows]
-        print_rows(told, as_json=False, title="Domains", empty="No domain has been checked yet.")
+        table = [_table_row(row) for row in rows]
+        print_rows(table, as_json=False, title="Domains", empty="No domain has been checked yet.")
 
 
 @click.command()
@@ -70,7 +73,7 @@ def show(
 @click.option(
     "--format",
     "file_format",
-    type=click.Choice([one.value for one in FileFormat]),
+    type=click.Choice([choice.value for choice in FileFormat]),
     default=FileFormat.CSV.value,
     show_default=True,
 )
@@ -96,30 +99,31 @@ def export(
         raise click.UsageError("name a domain, or use --list N or --all")
     try:
         platform = None if platform is None else parse_platform(platform)
-        filtered = Selection(period=Period.parse(first, last), platform=platform)
-    except InvalidFilter as invalid:
-        raise click.UsageError(str(invalid)) from None
+        filters = Selection(period=Period.parse(first, last), platform=platform)
+    except InvalidFilter as error:
+        raise click.UsageError(str(error)) from None
     settings = load_settings()
     with open_commands(settings) as services:
-        wanted: Sequence[DomainName | None] = [parse_target(domain) if domain else None]
+        # None selects the ads of all domains.
+        domains: Sequence[DomainName | None] = [parse_target(domain) if domain else None]
         if list_id is not None:
-            wanted = services.catalogue.read(domains_of_list, list_id)
-        selections = [replace(filtered, domain=one, site=settings.links_to) for one in wanted]
-        for number, one in enumerate(selections):
-            parts = services.catalogue.export(one, FileFormat(file_format))
-            start = next(parts, b"")
-            if number and file_format == FileFormat.CSV:
-                start = start.partition(b"\n")[2]  # the names of the columns are there already
-            sys.stdout.buffer.writelines(chain([start], parts))
+            domains = services.catalogue.read(domains_of_list, list_id)
+        selections = [replace(filters, domain=name, site=settings.links_to) for name in domains]
+        for index, selection in enumerate(selections):
+            chunks = services.catalogue.export(selection, FileFormat(file_format))
+            first_chunk = next(chunks, b"")
+            if index and file_format == FileFormat.CSV:
+                first_chunk = first_chunk.partition(b"\n")[2]  # Drop the repeated CSV header.
+            sys.stdout.buffer.writelines(chain([first_chunk], chunks))
         for gap in services.catalogue.export_gaps(selections):
             click.echo(gap, err=True)
-        targets = None if every else [target for target in wanted if target]
+        targets = None if every else [target for target in domains if target]
         for partly_read in services.catalogue.read(read_partly_read, targets):
             click.echo(str(partly_read), err=True)
 
 
-def _short(row: DomainRow) -> dict[str, object]:
-    """Return what fits on a terminal."""
+def _table_row(row: DomainRow) -> dict[str, object]:
+    """Return the subset of a domain's columns that fits in a terminal."""
     return {
         "domain": DomainName(row.domain).unicode,
         "running": row.running_ads,
@@ -132,12 +136,12 @@ def _short(row: DomainRow) -> dict[str, object]:
     }
 
 
-def _listed(file: Path | None, stored: Stored) -> Iterator[DomainName]:
-    """Yield the domains of a file; lines without one are reported."""
+def _domains_in_file(file: Path | None, find_stored: Stored) -> Iterator[DomainName]:
+    """Yield the domains in a file, and report invalid lines on standard error."""
     if file is None:
         return
     with reading(file) as entries:
-        entries.stored = stored
+        entries.stored = find_stored
         for entry in entries:
             if entry.domain is None:
                 click.echo(f"line {entry.line:,}: {entry.reason}", err=True)
@@ -146,13 +150,13 @@ def _listed(file: Path | None, stored: Stored) -> Iterator[DomainName]:
         print_reading(entries)
 
 
-def _rows(catalogue: Catalogue, named: Sequence[DomainName] | None) -> Iterator[DomainRow]:
-    """Yield the rows of these domains, or of all."""
-    rest = iter(dict.fromkeys(named or ()))
+def _domain_rows(catalogue: Catalogue, domains: Sequence[DomainName] | None) -> Iterator[DomainRow]:
+    """Yield the statistics of `domains`, or of all checked domains if None, querying in batches."""
+    remaining = iter(dict.fromkeys(domains or ()))
     batch: Sequence[DomainName] = ()
     while batch := (
-        list(islice(rest, BATCH))
-        if named is not None
+        list(islice(remaining, BATCH))
+        if domains is not None
         else catalogue.read(checked_domains, batch[-1].name if batch else "")
     ):
         yield from catalogue.read(read_rows, batch)

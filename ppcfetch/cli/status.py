@@ -1,4 +1,10 @@
-"""`ppcfetch status` shows whether work is moving, `ppcfetch doctor` what is wrong."""
+"""`ppcfetch status`, `doctor` and `check-settings`: report the health of an installation.
+
+`ppcfetch.operations` gathers the facts, and this module prints them. An *alarm* is a lasting
+problem reported to operators. An *egress* is a route to Google's ad archive, such as a proxy. A
+*fetch* is one update of a domain's ads. The *ledger* compares jobs in PostgreSQL with their
+messages in Redis. A *sweep* is a worker's periodic maintenance round, made up of *chores*.
+"""
 
 import os
 import sys
@@ -71,7 +77,7 @@ from ppcfetch.wiring.pacing import plan_of
 from ppcfetch.words import _
 
 LINES = frozenset({"waiting_for_turn", "dead"})
-"""Facts that are counted up to MAX_COUNTED."""
+"""The pool statistics for which counting stops at `MAX_COUNTED`."""
 MARKS = {Verdict.GOOD: "ok  ", Verdict.WARN: "warn", Verdict.BAD: "BAD "}
 
 
@@ -104,11 +110,11 @@ def status(
     settings = load_settings()
     with open_commands(settings, even_if_outdated=True) as services:
         if ledger:
-            rows = [asdict(one) for one in differences(services.read_books)]
+            rows = [asdict(difference) for difference in differences(services.read_books)]
             empty = "Rows and messages agree."
             print_rows(rows, as_json=as_json, title="Differences", empty=empty)
         elif fetches:
-            rows = [_fetch_row(one) for one in notable_fetches(services.reading)]
+            rows = [_fetch_row(fetch) for fetch in notable_fetches(services.reading)]
             empty = "No fetch is active, and none has had problems in the last week."
             rows = with_earlier_names(rows) if as_json else rows
             print_wide_rows(rows, as_json=as_json, title="Fetches", empty=empty)
@@ -117,73 +123,74 @@ def status(
         elif egresses:
             _print_egresses(services, settings, as_json=as_json)
         else:
-            sys.exit(_print_all(services, settings, as_json=as_json))
+            sys.exit(_print_overview(services, settings, as_json=as_json))
 
 
-def _print_all(services: CommandServices, settings: Settings, *, as_json: bool) -> bool:
-    """Print everything; return whether an alarm is on."""
+def _print_overview(services: CommandServices, settings: Settings, *, as_json: bool) -> bool:
+    """Print the default status report. Return whether any alarm is active."""
     alarms = services.alarms.current()
     for alarm in alarms:
         click.secho(f"ALARM: {alarm}", bold=True, err=as_json)
     print_troubled_workers(read_workers(services.reading, services.inspector), err=as_json)
     rows = status_rows(services.reading, services.inspector, schedule=settings.schedule_every)
-    shown = with_earlier_names(rows) if as_json else _by_fact(rows)
-    print_rows(shown, as_json=as_json, title="Pools", empty="There are no pools.")
+    output_rows = with_earlier_names(rows) if as_json else _transpose_pools(rows)
+    print_rows(output_rows, as_json=as_json, title="Pools", empty="There are no pools.")
     if not as_json:
         _print_egresses(services, settings, as_json=False)
     for chore in failed_chores(services.reading):
         click.echo(f"sweep: {chore}", err=True)
     for finding in findings_of_preview_hosts(services.catalogue.read(read_failing_hosts)):
         click.echo(f"{finding.check}: {finding.found}; {finding.advice}", err=True)
-    running = services.catalogue.read(read_running_releases)
-    if running.problem:
-        click.echo(f"deploy: {running.problem}; {running.advice}", err=True)
+    releases = services.catalogue.read(read_running_releases)
+    if releases.problem:
+        click.echo(f"deploy: {releases.problem}; {releases.advice}", err=True)
     print_broken_servers(services.examine_servers())
     return bool(alarms)
 
 
 def print_broken_servers(findings: Sequence[Finding]) -> None:
-    """Print which servers cannot do their work, and what helps, on standard error."""
-    for one in findings:
-        if one.verdict is Verdict.BAD:
-            click.echo(f"{one.check}: {one.found}; {one.advice}", err=True)
+    """Print each failed server check, with its advice, to standard error."""
+    for finding in findings:
+        if finding.verdict is Verdict.BAD:
+            click.echo(f"{finding.check}: {finding.found}; {finding.advice}", err=True)
 
 
 def _print_egresses(services: CommandServices, settings: Settings, *, as_json: bool) -> None:
     """Print the egresses, and the rates that the workers were started with."""
-    plan = plan_of(settings)
+    limits = plan_of(settings)
     with suppress(PpcFetchError):  # The egresses can be listed without the database.
-        plan = services.catalogue.read(read_plan) or plan
+        limits = services.catalogue.read(read_plan) or limits
     rows = egress_rows(services.inspector, settings.egresses)
     if as_json:
         rate = {
-            "searches_per_second": plan.rates.get(Lane.SEARCHES),
+            "searches_per_second": limits.rates.get(Lane.SEARCHES),
             "setting": SEARCH_RATE_SETTING,
         }
         print_json(with_earlier_names([row | rate for row in rows]))
         return
     print_rows(rows, as_json=False, title="Egresses", empty="There are no egresses.")
     for lane in (Lane.SEARCHES, Lane.PICTURES):
-        click.echo(f"Rate: {describe_rate(plan, lane)}")
+        click.echo(f"Rate: {describe_rate(limits, lane)}")
 
 
-def _by_fact(pools: Sequence[Mapping[str, object]]) -> list[dict[str, object]]:
-    """Turn rows of pools into rows of facts, which are narrow enough for any terminal."""
-    facts = [name for name in pools[0] if name != "pool"]
+def _transpose_pools(pools: Sequence[Mapping[str, object]]) -> list[dict[str, object]]:
+    """Transpose to one row per statistic and one column per pool, to fit a narrow terminal."""
+    stats = [name for name in pools[0] if name != "pool"]
     return [
         {
-            "fact": fact.replace("_", " "),
-            **{str(pool["pool"]): _at_least(pool, fact) for pool in pools},
+            "fact": stat.replace("_", " "),
+            **{str(pool["pool"]): _format_stat(pool, stat) for pool in pools},
         }
-        for fact in facts
+        for stat in stats
     ]
 
 
-def _at_least(pool: Mapping[str, Any], fact: str) -> object:
-    """Return a fact of a pool. Jobs that are not yet due are counted together with waiting ones."""
-    value = pool[fact]
-    counted = value + pool["not_yet_due"] if fact == "waiting_for_turn" else value
-    return f"{value:,} or more" if fact in LINES and counted >= MAX_COUNTED else value
+def _format_stat(pool: Mapping[str, Any], stat: str) -> object:
+    """Return a pool's statistic, as "10,000 or more" if counting stopped at the cap."""
+    value = pool[stat]
+    # Waiting jobs and jobs that are not yet due share one cap.
+    counted = value + pool["not_yet_due"] if stat == "waiting_for_turn" else value
+    return f"{value:,} or more" if stat in LINES and counted >= MAX_COUNTED else value
 
 
 def _fetch_row(fetch: Fetch) -> dict[str, object]:
@@ -215,10 +222,10 @@ def doctor(*, as_json: bool) -> None:
     """  # noqa: D301 - click needs the character itself
     settings = load_settings()
     with open_commands(settings, even_if_outdated=True) as services:
-        findings = _examine(services, settings)
-        verdicts = {one.check: one.verdict for one in findings}
-        is_fit = verdicts.get("schema", Verdict.BAD) is not Verdict.BAD
-        differing = list(differing_settings(services.reading, settings.shared)) if is_fit else []
+        findings = _run_health_checks(services, settings)
+        severities = {finding.check: finding.verdict for finding in findings}
+        schema_ok = severities.get("schema", Verdict.BAD) is not Verdict.BAD
+        differing = list(differing_settings(services.reading, settings.shared)) if schema_ok else []
         findings.append(finding_of_settings(setting_warnings(), differing))
     if as_json:
         print_json([asdict(finding) for finding in findings])
@@ -240,14 +247,14 @@ def _check_settings(file: Path) -> None:
     try:
         warnings = check_settings_file(file)
         _check_country_for_worker(file)
-    except ConfigurationError as error:  # Releases without this command exit with 2.
+    except ConfigurationError as error:  # Exit with 1, as 2 means a release without this command.
         raise PpcFetchError(str(error)) from None
     for warning in warnings:
         click.echo(f"ppcfetch: {warning}", err=True)
 
 
 def _check_country_for_worker(file: Path) -> None:
-    """In a worker's systemd unit, refuse a mistyped country: the worker cannot read the file."""
+    """Reject a mistyped country in a worker's systemd unit, as the worker cannot read `file`."""
     override = server_file()
     is_for_worker = "INVOCATION_ID" in os.environ and override and override.name == "workers"
     if is_for_worker and (mistake := why_country_is_unread(file)):
@@ -255,15 +262,15 @@ def _check_country_for_worker(file: Path) -> None:
             refuse_unread_country(services.reading, mistake)
 
 
-def _examine(services: CommandServices, settings: Settings) -> list[Finding]:
-    """Return all findings, alarms first."""
+def _run_health_checks(services: CommandServices, settings: Settings) -> list[Finding]:
+    """Run the health checks of `doctor`, and return their results with alarms first."""
     findings = services.examine_servers()
     for server, address in (("postgres", settings.database_url), ("valkey", settings.redis_url)):
         if address is None and (program := program_of(settings.data_dir, server)):
             check = "database program" if server == "postgres" else "redis program"
             findings.append(good(check, program))
-    verdicts = {one.check: one.verdict for one in findings}
-    if Verdict.BAD not in verdicts.values():  # else advice about the queue would not help
+    severities = {finding.check: finding.verdict for finding in findings}
+    if Verdict.BAD not in severities.values():  # Queue advice is useless if a server is broken.
         pools = pool_states(services.reading, services.inspector)
         turn = sweeper_turn(services.reading)
         findings.extend(findings_of_queue(pools, turn, patience=settings.limits.lease))
@@ -280,34 +287,34 @@ def _examine(services: CommandServices, settings: Settings) -> list[Finding]:
                 other_prefix=services.inspector.counted(OTHER_PREFIX),
             )
         )
-    if verdicts.get("schema", Verdict.BAD) is Verdict.BAD:
+    if severities.get("schema", Verdict.BAD) is Verdict.BAD:
         return findings
     read = services.catalogue.read
     findings.append(read(read_running_releases).finding)
-    running, waiting = read(read_transcriber), read(read_backlog).words
-    findings.append(finding_of_transcriber(running, waiting, is_on=may_transcribe(settings)))
-    if awaited := read(read_awaited_models):
-        findings.append(finding_of_models(awaited))
+    transcriber, backlog = read(read_transcriber), read(read_backlog).words
+    findings.append(finding_of_transcriber(transcriber, backlog, is_on=may_transcribe(settings)))
+    if missing_models := read(read_awaited_models):
+        findings.append(finding_of_models(missing_models))
     if quota := read(read_quota):
         findings.append(finding_of_plan(quota))
     findings.extend(findings_of_failed_checks(read(read_dead_groups)))
     findings.extend(findings_of_preview_hosts(read(read_failing_hosts)))
-    last = read(last_verification)
+    verification = read(last_verification)
     source = find_source(settings)
-    if last or not (source.is_invented or source.is_billed):
-        findings.append(finding_of_verification(last))
+    if verification or not (source.is_invented or source.is_billed):
+        findings.append(finding_of_verification(verification))
     backup_age, is_demo = read(read_backup_age), source.is_invented
     findings.extend(
         findings_of_upkeep(
             backup_age, settings.links_to, is_demo=is_demo, overdue=settings.backup_overdue
         )
     )
-    findings.extend(_findings_of_site(services, settings))
+    findings.extend(_check_site(services, settings))
     alarms, chores = services.alarms.current(), failed_chores(services.reading)
     return [*findings_of_alarms(alarms, chores), *read(read_restore_findings), *findings]
 
 
-def _findings_of_site(services: CommandServices, settings: Settings) -> Iterator[Finding]:
+def _check_site(services: CommandServices, settings: Settings) -> Iterator[Finding]:
     if warning := any_host_warning(settings):
         yield warn("host names", *warning)
     if settings.certificate_address and not is_drill(services.reading):

@@ -1,4 +1,4 @@
-"""What several commands share: tables, JSON, arguments and warnings."""
+"""Helpers shared by the CLI commands: common options, table and JSON output, and warnings."""
 
 import json
 import os
@@ -27,7 +27,7 @@ if TYPE_CHECKING:  # `up` needs this module, and must not load the database's li
     from ppcfetch.infrastructure.audit import Action, OperatorAction
 
 JOB = click.IntRange(1, 2**63 - 1)
-"""The number of a job, as far as the database can count."""
+"""The Click type of a job ID, limited to PostgreSQL's bigint."""
 POOL = click.Choice([pool.value for pool in Pool])
 
 MAX_CELL_LENGTH = 2_000
@@ -37,33 +37,33 @@ reason_option = click.option("--reason", help="Why; stored in the audit log.")
 
 
 def by_this_user(action: "Action", reason: str | None) -> "OperatorAction":
-    """Return an action of this process's user, which no environment variable can change."""
+    """Return an audit log entry for the system user, identified by UID as $USER can be faked."""
     from ppcfetch.infrastructure.audit import OperatorAction
 
     try:
-        who = pwd.getpwuid(os.getuid()).pw_name
-    except KeyError:  # In containers a user may have only a number.
-        who = f"uid {os.getuid()}"
-    return OperatorAction(who, action, reason)
+        user_name = pwd.getpwuid(os.getuid()).pw_name
+    except KeyError:  # In a container, the UID may have no name.
+        user_name = f"uid {os.getuid()}"
+    return OperatorAction(user_name, action, reason)
 
 
 def print_unknown_settings() -> None:
-    """Print a line for each setting that nothing reads, or that may be misread."""
-    for unknown in setting_warnings():
-        click.echo(f"ppcfetch: {unknown}", err=True)
+    """Print a warning for each setting that is unknown or may be misread."""
+    for warning in setting_warnings():
+        click.echo(f"ppcfetch: {warning}", err=True)
 
 
 def log_unknown_settings() -> None:
-    """Log a warning for each setting that nothing reads, or that may be misread."""
-    for unknown in setting_warnings():
-        structlog.get_logger().warning("setting.unknown", message=unknown)
+    """Log a warning for each setting that is unknown or may be misread."""
+    for warning in setting_warnings():
+        structlog.get_logger().warning("setting.unknown", message=warning)
 
 
 @contextmanager
 def naming(file: Path) -> Iterator[None]:
-    """Put a file's name before whatever is wrong with it. Raises: PpcFetchError.
+    """Re-raise OS and application errors as a `PpcFetchError` prefixed with the file's name.
 
-    Errors of servers and settings are not about the file.
+    Server and configuration errors pass through unchanged, since they are not about the file.
     """
     try:
         yield
@@ -97,20 +97,20 @@ def progress_bar(text: str, *, quiet: bool) -> Progress:
 def print_json(value: object, *, err: bool = False) -> None:
     """Print a value as one JSON document."""
     is_unicode = "utf" in (sys.stdout.encoding or "").lower()
-    click.echo(json.dumps(value, default=_plain, ensure_ascii=not is_unicode), err=err)
+    click.echo(json.dumps(value, default=_json_default, ensure_ascii=not is_unicode), err=err)
 
 
 def print_rows(
     rows: Sequence[Mapping[str, object]], *, as_json: bool, title: str, empty: str
 ) -> None:
-    """Print rows that all have the same keys: a table, or a JSON list."""
+    """Print rows with identical keys as JSON or a table. An empty table prints `empty` instead."""
     if as_json:
         print_json(rows)
         return
     if not rows:
         click.echo(empty)
         return
-    console().print(_table(rows, title))
+    console().print(_build_table(rows, title))
 
 
 def print_wide_rows(
@@ -118,22 +118,22 @@ def print_wide_rows(
 ) -> None:
     """Print like `print_rows`, but a paragraph for each row if the table would have to wrap."""
     width, unlimited = console().width, Console(width=sys.maxsize)
-    if as_json or not rows or unlimited.measure(_table(rows, title)).maximum <= width:
+    if as_json or not rows or unlimited.measure(_build_table(rows, title)).maximum <= width:
         print_rows(rows, as_json=as_json, title=title, empty=empty)
         return
     wrapper = textwrap.TextWrapper(
         width, subsequent_indent="  ", break_long_words=False, break_on_hyphens=False
     )
     for row in rows:
-        facts = (
-            f"{name.replace('_', ' ')}: {value if isinstance(value, int) else _cell(value)}"
+        fields = (
+            f"{name.replace('_', ' ')}: {value if isinstance(value, int) else _format_cell(value)}"
             for name, value in row.items()
             if value is not None
         )
-        click.echo(wrapper.fill(", ".join(facts)))
+        click.echo(wrapper.fill(", ".join(fields)))
 
 
-def _table(rows: Sequence[Mapping[str, object]], title: str) -> Table:
+def _build_table(rows: Sequence[Mapping[str, object]], title: str) -> Table:
     table = Table(title=title, title_justify="left", title_style="bold")
     for name, value in rows[0].items():
         is_number = isinstance(value, int | float) and not isinstance(value, bool)
@@ -141,12 +141,12 @@ def _table(rows: Sequence[Mapping[str, object]], title: str) -> Table:
             name.replace("_", " "), justify="right" if is_number else "left", overflow="fold"
         )
     for row in rows:
-        # As text, not as markup of the terminal: it may be anybody's.
-        table.add_row(*(Text(_cell(value)) for value in row.values()))
+        # `Text` stops Rich from interpreting markup in untrusted values.
+        table.add_row(*(Text(_format_cell(value)) for value in row.values()))
     return table
 
 
-def _cell(value: object) -> str:
+def _format_cell(value: object) -> str:
     if value is None:
         return "–"
     if isinstance(value, bool):
@@ -161,11 +161,11 @@ def _cell(value: object) -> str:
 
 
 def printable(value: object) -> str:
-    """Return a text of others without characters that would control the terminal."""
+    """Return untrusted text without terminal control characters, truncated if very long."""
     return plain(str(value), longest=MAX_CELL_LENGTH)
 
 
-def _plain(value: object) -> object:
+def _json_default(value: object) -> object:
     if isinstance(value, datetime | date):
         return value.isoformat()
     if isinstance(value, timedelta):

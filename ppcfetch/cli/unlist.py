@@ -1,4 +1,4 @@
-"""`ppcfetch unlist`: keep a domain off the pages that list domains."""
+"""`ppcfetch unlist`: hide a domain from the start page, the index and search engines."""
 
 import click
 

@@ -1,4 +1,9 @@
-"""`ppcfetch up`: start everything with one command."""
+"""`ppcfetch up`: run the whole application on one machine, by default as a demo.
+
+`LocalStack` starts the servers and subprocesses, and `Supervisor` keeps them running. This module
+handles signals and prints the welcome text. The demo reads invented ads from a local emulator of
+Google's ad archive.
+"""
 
 import json
 import signal
@@ -19,8 +24,10 @@ from ppcfetch.wiring.local_stack import LocalStack
 from workers.signals import on_signals
 
 DEMO_LOGIN = "demo-login"
+"""The file in the data folder with the demo account's e-mail address and password."""
 DEMO_DOMAIN = DEMO_RIVALS[0]
 GRACE_SECONDS = 45.0
+"""How long subprocesses get to stop before they are killed."""
 
 
 @click.command()
@@ -42,28 +49,28 @@ def up(
     PPCFETCH_DATABASE_URL or PPCFETCH_REDIS_URL to use your own server. Ctrl-C or SIGTERM stops
     everything.
     """
-    began = time.monotonic()
+    started_at = time.monotonic()
     settings = load_settings(host=host, port=port, data_dir=data_dir)
     supervisor = Supervisor(grace_seconds=GRACE_SECONDS, print_line=_print_line)
     is_under_nohup = signal.getsignal(signal.SIGHUP) is signal.SIG_IGN
-    hang_up = [] if is_under_nohup else [signal.SIGHUP]
-    on_signals((signal.SIGTERM, signal.SIGINT, *hang_up), supervisor.stopping.set)
+    hangup_signals = [] if is_under_nohup else [signal.SIGHUP]
+    on_signals((signal.SIGTERM, signal.SIGINT, *hangup_signals), supervisor.stopping.set)
     stack = LocalStack(settings, supervisor, print_line=_print_line, ocr_lock=install_ocr)
-    login = warning = None
+    password = warning = None
 
     def prepare() -> None:
-        nonlocal login, warning
-        login, warning = _prepare(settings, stack)
+        nonlocal password, warning
+        password, warning = _prepare_database(settings, stack)
 
     try:
         addresses = stack.start(before_workers=prepare)
         is_demo = addresses.emulated and not warning
         stack.wait_until_ready()
         if not supervisor.stopping.is_set():
-            _welcome(settings, login, emulated=is_demo, began=began)
+            _print_welcome(settings, password, emulated=is_demo, began=started_at)
             if warning:
                 click.secho(f"{click.wrap_text(warning)}\n", bold=True)
-        supervisor.watch(_caretaker(stack, addresses.database, settings))
+        supervisor.watch(_make_monitor(stack, addresses.database, settings))
         _print_line("\nStopping …")
     finally:
         stack.stop()
@@ -77,42 +84,48 @@ def _print_line(line: str) -> None:
         click.echo(line)
 
 
-def _caretaker(stack: LocalStack, database: str, settings: Settings) -> Callable[[], None]:
+def _make_monitor(stack: LocalStack, database_url: str, settings: Settings) -> Callable[[], None]:
     """Return a function that restarts dead servers and prints alarms."""
     # This import takes half a second, which the servers should not wait for.
     from ppcfetch.wiring.terminal_alarms import TerminalAlarms
 
-    alarms = TerminalAlarms(database, settings.sweep_every, _print_line)
+    alarms = TerminalAlarms(database_url, settings.sweep_every, _print_line)
 
-    def look() -> None:
+    def poll() -> None:
         stack.look_after_servers()
         alarms.look()
 
-    return look
+    return poll
 
 
-def _prepare(settings: Settings, stack: LocalStack) -> tuple[str | None, str | None]:
-    """Return the password of a demo account that is created now, and a warning about the source."""
-    kept = settings.data_dir / DEMO_LOGIN
-    existed = kept.exists()
-    said = stack.run_once("preparation", "ppcfetch.cli.preparation", is_shown=False)
-    is_new = kept.exists() and not existed
-    login = kept.read_text(encoding="utf-8").split()[1] if is_new else None
-    results = [json.loads(line) for line in said if line.startswith('{"warning"')]
-    return login, results[0]["warning"] if results else None
+def _prepare_database(settings: Settings, stack: LocalStack) -> tuple[str | None, str | None]:
+    """Prepare the database in a subprocess, and return `(password, warning)`.
+
+    The password is None unless the demo account was just created. The warning says why workers will
+    not run, for example because the source of ads does not match the database.
+    """
+    login_file = settings.data_dir / DEMO_LOGIN
+    existed = login_file.exists()
+    output = stack.run_once("preparation", "ppcfetch.cli.preparation", is_shown=False)
+    is_new = login_file.exists() and not existed
+    password = login_file.read_text(encoding="utf-8").split()[1] if is_new else None
+    results = [json.loads(line) for line in output if line.startswith('{"warning"')]
+    return password, results[0]["warning"] if results else None
 
 
-def _welcome(settings: Settings, login: str | None, *, emulated: bool, began: float) -> None:
+def _print_welcome(
+    settings: Settings, password: str | None, *, emulated: bool, began: float
+) -> None:
     site = f"http://{settings.host}:{settings.port}"
-    kept = settings.data_dir / DEMO_LOGIN
+    login_file = settings.data_dir / DEMO_LOGIN
     click.echo(f"\nppcfetch is running at {site} (ready in {time.monotonic() - began:.1f} s)\n")
-    if login is not None:
+    if password is not None:
         if emulated:
-            click.echo(f"  Open       {site}/#demo={login}")
-        click.echo(f"  Sign in    {DEMO_EMAIL} with password {login}")
-        click.echo(f"             (shown once; kept in {kept})")
-    elif kept.exists():
-        click.echo(f"  Sign in    {DEMO_EMAIL}; the password is in {kept}")
+            click.echo(f"  Open       {site}/#demo={password}")
+        click.echo(f"  Sign in    {DEMO_EMAIL} with password {password}")
+        click.echo(f"             (shown once; kept in {login_file})")
+    elif login_file.exists():
+        click.echo(f"  Sign in    {DEMO_EMAIL}; the password is in {login_file}")
     if emulated:
         click.echo(f"  Look up    {site}/domains/{DEMO_DOMAIN}")
         click.echo(f"             {site}/domains/ads-2350.example has exactly 2,350 ads")

@@ -1,4 +1,9 @@
-"""What `ppcfetch archive verify` does."""
+"""`ppcfetch archive verify`: test whether Google's ad archive still responds as expected.
+
+`ppcfetch.archive.verify` runs the probes, and this module prints and stores their results. A
+probe's `holds` is True if it passed, False if it failed and None if it was inconclusive.
+`session.refusal` is an error, such as a block, that ended the run early.
+"""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import asdict
@@ -24,12 +29,12 @@ from ppcfetch.wiring.verification import open_session
 
 
 def verify_archive(folder: Path | None, *, as_json: bool) -> bool:
-    """Print whether the archive answers as expected, store the result, and return it."""
+    """Run the probes, and return True on success. Save the responses in `folder`, if given."""
     print_unknown_settings()
     settings = settings_for_searches(load_settings())
     journal = Journal()
     with open_session(settings, journal) as session:
-        checks = verify(session)
+        probes = verify(session)
     if folder:
         with naming(folder):
             folder.mkdir(parents=True, exist_ok=True)
@@ -38,62 +43,62 @@ def verify_archive(folder: Path | None, *, as_json: bool) -> bool:
             recording = journal.recording(session.source, session.domain, session.refusal)
             (folder / "recording.json").write_bytes(recording.to_bytes())
     if as_json:
-        print_json([asdict(check) for check in checks])
+        print_json([asdict(probe) for probe in probes])
     else:
-        _print_table(checks, settings.archive_control_domain)
-    is_as_expected = all(check.holds is not False for check in checks)
-    for line in _explain(session, checks):
+        _print_table(probes, settings.archive_control_domain)
+    is_as_expected = all(probe.holds is not False for probe in probes)
+    for line in _explain_failures(session, probes):
         click.echo(line, err=as_json)
-    # A verification that was cut short must not end an alarm about the rest.
+    # An incomplete run without failures must not clear an alarm about the probes it skipped.
     if not (session.refusal and is_as_expected):
-        _store(settings, session.source, checks)
+        _store_result(settings, session.source, probes)
     return is_as_expected and not (session.refusal or session.control_problem)
 
 
-def _explain(session: Session, checks: Sequence[Check]) -> Iterator[str]:
+def _explain_failures(session: Session, probes: Sequence[Check]) -> Iterator[str]:
     """Yield why the verification has stopped, and the advice for each cause of a failure."""
-    failed = [check.found for check in checks if check.holds is False]
-    advised = [advice_for(found) or Advice.UNREADABLE for found in failed]
+    failures = [probe.found for probe in probes if probe.holds is False]
+    all_advice = [advice_for(failure) or Advice.UNREADABLE for failure in failures]
     if session.control_problem:
         yield f"Verified in all countries, because {session.control_problem}."
-        advised.append(Advice.CONTROL)
+        all_advice.append(Advice.CONTROL)
     if session.refusal:
         yield f"Stopped: {session.refusal}. This is no sign that the archive has changed."
     if advice := advice_for(session.refusal, of_previews=session.last_lane.is_preview):
-        advised.append(advice)
+        all_advice.append(advice)
     if advice in {Advice.BLOCKED, Advice.PREVIEWS_BLOCKED}:
         yield "This address is blocked."
-    yield from dict.fromkeys(advice.sentence for advice in advised)
+    yield from dict.fromkeys(advice.sentence for advice in all_advice)
 
 
-def _print_table(checks: Sequence[Check], domain: str) -> None:
+def _print_table(probes: Sequence[Check], domain: str) -> None:
     rows = [
         {
-            "check": check.name,
-            "asked": check.asked,
-            "expected": check.expected,
-            "found": check.found,
-            "ok": check.holds,
+            "check": probe.name,
+            "asked": probe.asked,
+            "expected": probe.expected,
+            "found": probe.found,
+            "ok": probe.holds,
         }
-        for check in checks
+        for probe in probes
     ]
     print_rows(rows, as_json=False, title=f"What the archive answers about {domain}", empty="")
-    for check in checks:
-        if check.holds is False:
-            click.echo(f"{check.name}: {check.breaks}")
+    for probe in probes:
+        if probe.holds is False:
+            click.echo(f"{probe.name}: {probe.breaks}")
 
 
-def _store(settings: Settings, source: Source, checks: Sequence[Check]) -> None:
+def _store_result(settings: Settings, source: Source, probes: Sequence[Check]) -> None:
     """Store the result for `doctor` and the site, if there is a database with this source."""
-    why = ""
+    skip_reason = ""
     try:
         with open_commands(settings) as services:
-            used = services.catalogue.read(read_origin).source
-            if used and used.name != source.name:
-                why = f"the workers use {used.title}"
+            workers_source = services.catalogue.read(read_origin).source
+            if workers_source and workers_source.name != source.name:
+                skip_reason = f"the workers use {workers_source.title}"
             else:
-                store_verification(services.writing, checks)
+                store_verification(services.writing, probes)
     except (ConfigurationError, Unavailable) as error:
-        why = str(error)
-    if why:
-        click.echo(f"ppcfetch: the result is not stored: {why}", err=True)
+        skip_reason = str(error)
+    if skip_reason:
+        click.echo(f"ppcfetch: the result is not stored: {skip_reason}", err=True)

@@ -1,4 +1,8 @@
-"""`ppcfetch worker`. Health checks run `--check` all day, so it imports next to nothing."""
+"""`ppcfetch worker`: run a pool's background jobs, or with `--check`, test a worker's health.
+
+A running worker locks an *alive file* and touches it every few seconds; `--check` inspects that
+file. Health checks run constantly, so heavy imports are deferred until a worker really starts.
+"""
 
 import fcntl
 import gc
@@ -45,9 +49,9 @@ def worker(pool: str, threads: int, alive_file: Path | None, *, check: bool) -> 
     """
     name = f"worker-{pool}.alive"
     if check:
-        _check_age(alive_file or _data_dir() / name)
+        _check_health(alive_file or _data_dir() / name)
         return
-    gc.disable()  # Imports leave little garbage, and a killed worker's jobs wait for this start.
+    gc.disable()  # Start fast: a killed worker's jobs may wait. Imports leave little garbage.
     from ppcfetch.cli.terminal import log_unknown_settings
     from ppcfetch.infrastructure import logs
     from ppcfetch.settings import load_settings
@@ -68,12 +72,15 @@ def _data_dir() -> Path:
 
     from ppcfetch.settings.parsing import ENV_FILE, data_folder, encoding_of
 
-    given = [*os.environ.items(), *dotenv_values(ENV_FILE, encoding=encoding_of(ENV_FILE)).items()]
-    found = (value for name, value in given if value and name.upper() == "PPCFETCH_DATA_DIR")
-    return data_folder(Path(next(found, "var")))
+    variables = [
+        *os.environ.items(),
+        *dotenv_values(ENV_FILE, encoding=encoding_of(ENV_FILE)).items(),
+    ]
+    folders = (value for name, value in variables if value and name.upper() == "PPCFETCH_DATA_DIR")
+    return data_folder(Path(next(folders, "var")))
 
 
-def _check_age(file: Path) -> None:
+def _check_health(file: Path) -> None:
     """Raise PpcFetchError if the worker that touches the file is gone, hangs or has a problem."""
     try:
         age = time.time() - file.stat().st_mtime
@@ -93,8 +100,9 @@ def _check_age(file: Path) -> None:
 
 
 def _has_lost_lock(file: Path) -> bool:
-    """Return whether a worker has locked the file, and no process holds that lock any more."""
-    with suppress(OSError), file.open("rb") as opened:
-        fcntl.flock(opened, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        return bool(opened.read(1))
+    """Return whether the worker that locked the file has exited."""
+    with suppress(OSError), file.open("rb") as stream:
+        fcntl.flock(stream, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        # The file stays empty where locks are unsupported, so only content proves an earlier lock.
+        return bool(stream.read(1))
     return False

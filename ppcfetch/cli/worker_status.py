@@ -1,4 +1,8 @@
-"""`ppcfetch status --workers`: the console's page of workers, in a terminal."""
+"""Print the workers and their jobs for `ppcfetch status`, as text or JSON.
+
+A worker is `busy`, `idle`, `silent` (it missed a heartbeat) or `gone`. It holds each job under a
+*lease*, which expires without heartbeats. A *recovered* job was taken over from a lost worker.
+"""
 
 from dataclasses import asdict
 from datetime import datetime, timedelta
@@ -13,13 +17,13 @@ from ppcfetch.words import duration
 
 
 def print_workers(found: Workers, *, as_json: bool) -> None:
-    """Print each worker with its jobs, and then the jobs that were taken over lately."""
+    """Print each worker with its jobs, followed by the recently recovered jobs."""
     if not found.has_redis:
         click.echo("Redis does not answer. This is what the database knows.", err=True)
     if as_json:
         print_json(
             {
-                "workers": [_worker_fields(one, found) for one in found.workers],
+                "workers": [_worker_to_json(worker, found) for worker in found.workers],
                 "recovered_in_24_hours": found.recovered,
                 "latest_recoveries": list(map(asdict, found.recoveries)),
             }
@@ -38,8 +42,8 @@ def print_workers(found: Workers, *, as_json: bool) -> None:
         work = f"{describe_kind(recovery.kind)} {recovery.subject}" if recovery.kind else "deleted"
         line = f"job {recovery.job}, {work}, from {recovery.last_holder}"
         click.echo(f"  {printable(line)} at {moment(recovery.recovered_at)}")
-    if earlier := found.recovered - len(found.recoveries):
-        click.echo(f"  and {earlier:,} earlier")
+    if earlier_count := found.recovered - len(found.recoveries):
+        click.echo(f"  and {earlier_count:,} earlier")
 
 
 def print_troubled_workers(found: Workers, *, err: bool) -> None:
@@ -55,11 +59,13 @@ def print_troubled_workers(found: Workers, *, err: bool) -> None:
             trouble = "is gone"
         else:
             continue
-        place = f" ({worker.process})" if worker.process else ""
-        left = "its jobs wait for another worker:" if worker.jobs else "it holds no job"
+        process = f" ({worker.process})" if worker.process else ""
+        jobs_note = "its jobs wait for another worker:" if worker.jobs else "it holds no job"
         if worker.jobs and worker.state != "gone":
-            left = "it keeps these jobs until their leases expire:"
-        click.secho(printable(f"Worker {worker.name}{place} {trouble}; {left}"), bold=True, err=err)
+            jobs_note = "it keeps these jobs until their leases expire:"
+        click.secho(
+            printable(f"Worker {worker.name}{process} {trouble}; {jobs_note}"), bold=True, err=err
+        )
         for job in worker.jobs:
             click.echo(f"  {_describe_progress(job)}", err=err)
 
@@ -87,7 +93,7 @@ def _describe_progress(job: JobView) -> str:
     return printable(f"job {job.id}, {describe_kind(job.kind)} {job.subject}: page {job.pages:,}")
 
 
-def _worker_fields(worker: Worker, found: Workers) -> dict[str, object]:
+def _worker_to_json(worker: Worker, snapshot: Workers) -> dict[str, object]:
     return {
         "name": worker.name,
         "state": worker.state,
@@ -96,12 +102,12 @@ def _worker_fields(worker: Worker, found: Workers) -> dict[str, object]:
         "threads": worker.threads,
         "busy_threads": len(worker.jobs),
         "heartbeat_age_seconds": worker.heartbeat_age,
-        "messages_held": worker.messages if found.has_redis else None,
-        "jobs": [_job_fields(job, found.now) for job in worker.jobs],
+        "messages_held": worker.messages if snapshot.has_redis else None,
+        "jobs": [_job_to_json(job, snapshot.now) for job in worker.jobs],
     }
 
 
-def _job_fields(job: JobView, now: datetime) -> dict[str, object]:
+def _job_to_json(job: JobView, now: datetime) -> dict[str, object]:
     def age(at: datetime | None) -> timedelta | None:
         return now - at if at else None
 

@@ -1,6 +1,5 @@
-"""What each kind of process is made of; the only folder that knows every subject.
+"""The composition root: builds the services of the site, workers and commands from the settings.
 
-Start at `worker`.
-
-The fields of a bundle show what a process may touch: the site never gets an archive client.
+Only this package depends on every subject. Each kind of process gets a dataclass of the services
+that it may use; for example, the site gets no client for the ad archive. Start reading at `worker`.
 """

@@ -1,4 +1,9 @@
-"""Where database, Redis and archive are, and the key that signs forms."""
+"""Resolve the URLs of PostgreSQL, Redis and the ad archive, and the secret keys, for any process.
+
+Explicit settings win; otherwise the values come from a `ppcfetch up` (the all-in-one launcher) that
+runs in the same data folder. A *source* is a way to read Google's ad archive: directly, through a
+paid provider, or from the demo's emulator, whose ads are *invented*.
+"""
 
 import secrets
 from dataclasses import replace
@@ -18,9 +23,9 @@ from ppcfetch.settings import Settings
 
 PUBLIC_ARCHIVE = GOOGLE.address
 DEMO_RIVALS = ("cobblecrow.example", "fernhide.example", "stout-welt.example")
-"""The emulator's market, in which a price has moved lately on any date."""
+"""Competing shops in the emulator. Whatever the date, one of them has recently changed a price."""
 DEMO_CLIENT = "tarnside.example"
-"""Their rival, which is the client in the demo's list."""
+"""The shop that the demo's user works for, which competes with `DEMO_RIVALS`."""
 DEMO_EMAIL, DEMO_LIST = "demo@ppcfetch.example", "Tarnside Boots"
 EXAMPLES = (
     DEMO_RIVALS[0],
@@ -29,35 +34,35 @@ EXAMPLES = (
     "xn--bcherstube-9db.example",
     "quiet-orchard.example",
 )
-"""Domains that the emulator has ads for, and one without.
+"""Example domains that the demo fetches on its first start. One of them has no ads.
 
-A first start checks them. They are small, because reading a large one would delay the demo's news.
-"""
+They have few ads, because fetching a large domain would delay the demo's first news."""
 SECRET_FILE = "secret-key"  # noqa: S105 - the name of the file
 
 
 def find_addresses(settings: Settings) -> Addresses:
-    """Return the addresses that are set, or else those of a running `ppcfetch up`.
+    """Return the configured server URLs, falling back to those of a running `ppcfetch up`.
 
-    The archive's is empty if there is none, because only workers need one.
-    Raises: ConfigurationError that names what is neither set nor running.
+    The archive's URL may be empty, because only workers need it. Raises: ConfigurationError if the
+    database or Redis has no URL.
     """
-    nothing = Addresses(database="", redis="", archive="", emulated=False)
-    found = running.find(settings.data_dir) or nothing
-    if settings.source == EMULATOR.name and not found.emulated:
-        found = replace(found, archive="", source=EMULATOR.name)
+    empty = Addresses(database="", redis="", archive="", emulated=False)
+    local = running.find(settings.data_dir) or empty
+    # A process that is configured for the emulator must not inherit a real archive's URL.
+    if settings.source == EMULATOR.name and not local.emulated:
+        local = replace(local, archive="", source=EMULATOR.name)
     addresses = Addresses(
-        database=_plain(settings.database_url) or found.database,
-        redis=_plain(settings.redis_url) or found.redis,
-        archive=settings.source_address or found.archive,
-        emulated=settings.source_address is None and found.emulated,
-        source=settings.source if settings.source_address else found.source,
+        database=_reveal(settings.database_url) or local.database,
+        redis=_reveal(settings.redis_url) or local.redis,
+        archive=settings.source_address or local.archive,
+        emulated=settings.source_address is None and local.emulated,
+        source=settings.source if settings.source_address else local.source,
     )
-    needed = {
+    required = {
         "PPCFETCH_DATABASE_URL": addresses.database,
         "PPCFETCH_REDIS_URL": addresses.redis,
     }
-    missing = [name for name, value in needed.items() if not value]
+    missing = [name for name, value in required.items() if not value]
     if missing:
         raise ConfigurationError(
             f"{' and '.join(missing)} not set, and no `ppcfetch up` is running in"
@@ -68,30 +73,30 @@ def find_addresses(settings: Settings) -> Addresses:
 
 
 def find_source(settings: Settings) -> Source:
-    """Return the source that is set, or else that of a running `ppcfetch up`, with its address.
+    """Return the configured source, falling back to that of a running `ppcfetch up`.
 
-    If only an address is set, any but Google's counts as an emulator, unless
-    PPCFETCH_ARCHIVE_EMULATED says otherwise.
-    Raises: ConfigurationError, as `find_addresses`.
+    If only a URL is configured, any host but Google's counts as an emulator, unless
+    PPCFETCH_ARCHIVE_EMULATED says otherwise. Raises: ConfigurationError, as `find_addresses`.
     """
     name, address = settings.source, settings.source_address
     if address is None:
-        found = find_addresses(settings)
-        name, address = EMULATOR.name if found.emulated else found.source, found.archive
+        urls = find_addresses(settings)
+        name, address = EMULATOR.name if urls.emulated else urls.source, urls.archive
     host = urlsplit(address).hostname
     if name is None:
-        is_elsewhere = host is not None and host != urlsplit(PUBLIC_ARCHIVE).hostname
-        said = settings.archive_emulated
-        if not (is_elsewhere if said is None else said):
+        is_other_host = host is not None and host != urlsplit(PUBLIC_ARCHIVE).hostname
+        override = settings.archive_emulated
+        if not (is_other_host if override is None else override):
             return replace(GOOGLE, address=address, only_country=settings.only_country)
         name = EMULATOR.name
     invented = SOURCES[name].is_invented or bool(settings.source and settings.says_invented)
-    previews = address if invented or is_loopback(host or "") else None
+    # An emulator or local server also serves the ads' previews; otherwise Google's hosts do.
+    preview_url = address if invented or is_loopback(host or "") else None
     return replace(
         SOURCES[name],
         address=address,
         is_invented=invented,
-        preview_address=previews,
+        preview_address=preview_url,
         only_country=settings.only_country,
     )
 
@@ -102,7 +107,7 @@ def is_invented(settings: Settings) -> bool:
 
 
 def source_key(settings: Settings, source: Source) -> str:
-    """Return the key of a provider. Raises: ConfigurationError if it is not set."""
+    """Return a paid provider's API key. Raises: ConfigurationError if it is not set."""
     if settings.source_key is None:
         raise ConfigurationError(
             f"PPCFETCH_SOURCE_KEY is not set: set it to the API key of your {source.title} account"
@@ -111,7 +116,7 @@ def source_key(settings: Settings, source: Source) -> str:
 
 
 def any_host_warning(settings: Settings) -> tuple[str, str] | None:
-    """Return the risk and the advice for a site that checks no `Host` header; else None."""
+    """Return `(risk, advice)` if the site is exposed and accepts any `Host` header; else None."""
     if settings.trusted_hosts or is_loopback(settings.host):
         return None
     return (
@@ -121,7 +126,7 @@ def any_host_warning(settings: Settings) -> tuple[str, str] | None:
 
 
 def is_loopback(host: str) -> bool:
-    """Return whether a name or an IP address is this machine's own."""
+    """Return whether the host is `localhost` or a loopback IP address."""
     try:
         return host == "localhost" or ip_address(host).is_loopback
     except ValueError:
@@ -136,7 +141,7 @@ def is_local_link(url: str) -> bool:
 
 
 def may_transcribe(settings: Settings) -> bool:
-    """Return whether words that are read in pictures may be stored."""
+    """Return whether text recognised in pictures of ads (OCR) may be stored."""
     return settings.transcribe is not False
 
 
@@ -156,5 +161,5 @@ def secret_key(settings: Settings) -> str:
     return stored
 
 
-def _plain(secret: SecretStr | None) -> str | None:
+def _reveal(secret: SecretStr | None) -> str | None:
     return secret.get_secret_value() if secret is not None else None

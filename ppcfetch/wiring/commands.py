@@ -1,4 +1,8 @@
-"""What short commands are made of."""
+"""Build the database and Redis services for short-lived CLI commands, such as `ppcfetch status`.
+
+Commands call `open_commands`. The site's operator console calls `command_services` with its own
+connections.
+"""
 
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
@@ -39,14 +43,16 @@ PATIENCE = timedelta(seconds=2)
 
 @dataclass(frozen=True, slots=True)
 class CommandServices:
-    """Everything short commands can use."""
+    """The services available to a command."""
 
     reading: Engine
-    """Cannot write."""
+    """A read-only connection pool."""
     writing: Engine
     catalogue: Catalogue
+    """Queries the stored ads."""
     users: Users
     fetches: PostgresFetches
+    """Requests and looks up fetches (updates of one domain's ads); `imports` requests in bulk."""
     imports: PostgresImports
     lists: PostgresLists
     publisher: RedisPublisher
@@ -59,6 +65,7 @@ class CommandServices:
     audit: PostgresAudit
     alarms: Alarms
     read_books: Callable[[], Books]
+    """Reads the jobs in PostgreSQL and their messages in Redis, to compare them."""
     examine_servers: Callable[[], list[Finding]]
 
 
@@ -66,9 +73,10 @@ class CommandServices:
 def open_commands(
     settings: Settings, *, even_if_outdated: bool = False
 ) -> Iterator[CommandServices]:
-    """Yield the services and close them at the end. A server that is away fails only their use.
+    """Yield the services and close them on exit. An unreachable server raises only when used.
 
-    Raises: ReleaseOutdated if the schema needs a newer release, except for commands that diagnose.
+    Raises: ReleaseOutdated if the schema needs a newer release. Diagnostic commands pass
+    `even_if_outdated` to skip that check.
     """
     addresses = find_addresses(settings)
     with ExitStack() as stack:
@@ -88,6 +96,7 @@ def command_services(
     settings: Settings, reading: Engine, writing: Engine, clients: Connections
 ) -> CommandServices:
     """Return the services on connections that the caller closes."""
+    # `rest` is the general-purpose Redis client.
     redis, keys = clients.rest, Keys()
     return CommandServices(
         reading=reading,

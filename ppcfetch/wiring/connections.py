@@ -1,4 +1,10 @@
-"""Parts that several kinds of processes need. The stack that they are given closes them."""
+"""Factories shared by the site, workers and commands: connections, alarms and data cleanup.
+
+Each `open_*` function registers its cleanup on the caller's `ExitStack`. The *archive* is Google's
+ad archive, read directly or through a paid provider. An *alarm* is a lasting problem that is
+reported to operators. A *lease*, the time for which a worker may hold a job without renewing it, is
+the basis of most timeouts here.
+"""
 
 from collections.abc import Callable
 from contextlib import ExitStack
@@ -32,9 +38,11 @@ from ppcfetch.settings.parsing import mail_addresses
 from ppcfetch.wiring.addresses import find_source, source_key
 
 MAX_BLOCK = timedelta(seconds=2)
+"""The longest blocking read from a Redis stream."""
 MAX_ANSWER = timedelta(seconds=5)
 MIN_ANSWER = timedelta(milliseconds=500)
 REST_AFTER_CHANGE = timedelta(seconds=30)
+"""How long the archive counts as unavailable when its response format seems to have changed."""
 PAGE_LOG_KEPT = timedelta(days=14)
 
 
@@ -61,20 +69,20 @@ def open_engine(  # noqa: PLR0913 - keywords with defaults
         ping=ping,
         idle_seconds=idle_seconds,
     )
-    # The engine's own `dispose` would give a thread that outlives us a new pool.
-    stack.callback(lambda: engine.pool.dispose())  # noqa: PLW0108 - the pool at that time
+    # `engine.dispose` would create a new pool, which a thread that is still running could use.
+    stack.callback(lambda: engine.pool.dispose())  # noqa: PLW0108 - look up the pool on exit
     return engine
 
 
 def open_redis(stack: ExitStack, url: str, *, patience: timedelta) -> Connections:
-    """Return clients of Redis that wait for an answer no longer than is useful."""
-    answer = max(min(MAX_ANSWER, patience), MIN_ANSWER)
-    clients = connect(url, block=MAX_BLOCK, answer=answer)
+    """Return Redis clients whose timeout is `patience`, clamped to between 0.5 and 5 seconds."""
+    timeout = max(min(MAX_ANSWER, patience), MIN_ANSWER)
+    clients = connect(url, block=MAX_BLOCK, answer=timeout)
     stack.callback(clients.close)
     return clients
 
 
-def open_client(  # noqa: PLR0913 - half of them are named
+def open_client(  # noqa: PLR0913 - half are keyword-only
     stack: ExitStack,
     settings: Settings,
     archive: str,
@@ -85,41 +93,45 @@ def open_client(  # noqa: PLR0913 - half of them are named
     pay: Pay | None = None,
     control_history: ControlHistory | None = None,
 ) -> ArchiveClient:
-    """Return a client of the chosen source at an address; for a provider, a `ProviderClient`.
+    """Return a client for the archive at the URL `archive`; for a provider, a `ProviderClient`.
 
-    Raises: ConfigurationError if the address is empty, or a provider has no key.
+    `pay` accounts for billed requests. `control_history` stores the results of control queries,
+    which request a domain known to have ads in order to detect false empty responses.
+
+    Raises: ConfigurationError if the URL is empty, or a provider has no API key.
     """
     if not archive:
         raise ConfigurationError("PPCFETCH_ARCHIVE_URL is not set, and no `ppcfetch up` is running")
-    control = DomainName.parse(settings.archive_control_domain)
-    make = partial(
-        _client_for(settings, archive, pay),
+    control_domain = DomainName.parse(settings.archive_control_domain)
+    make_client = partial(
+        _client_factory(settings, archive, pay),
         proxies=settings.ways,
-        control=control,
+        control=control_domain,
         control_history=control_history,
         only_country=settings.only_country,
         connect=connect,
         clock=clock,
     )
     client = (
-        make(
+        make_client(
             on_extra=limiter.charge,
             is_on_trial=limiter.is_on_trial,
             rest_after_change=REST_AFTER_CHANGE,
         )
         if limiter
-        else make()
+        else make_client()
     )
     stack.callback(client.close)
     return client
 
 
-def _client_for(settings: Settings, address: str, pay: Pay | None) -> Callable[..., ArchiveClient]:
-    is_known = settings.source_address or running.find(settings.data_dir)
-    source = find_source(settings) if is_known else None
+def _client_factory(settings: Settings, url: str, pay: Pay | None) -> Callable[..., ArchiveClient]:
+    has_source = settings.source_address or running.find(settings.data_dir)
+    source = find_source(settings) if has_source else None
     if source is None or not source.is_billed:
-        return partial(ArchiveClient, address)
-    # A job may wait for a lease before its call, and must then be done within the stall limit.
+        return partial(ArchiveClient, url)
+    # A job may wait for one lease period before its request, and must still finish before it counts
+    # as stalled.
     deadline = max(settings.limits.stall - settings.limits.lease, DEADLINE)
     return partial(
         CLIENTS[source.name],
@@ -132,7 +144,7 @@ def _client_for(settings: Settings, address: str, pay: Pay | None) -> Callable[.
 
 
 def make_alarms(engine: Engine, redis: Connections, settings: Settings) -> Alarms:
-    """Return the alarms, which workers watch and commands show."""
+    """Return the alarms, which workers evaluate and commands display."""
     lease, folder = settings.limits.lease, settings.data_dir / "postgres"
     post = poster(settings)
     return Alarms(
@@ -149,6 +161,7 @@ def make_alarms(engine: Engine, redis: Connections, settings: Settings) -> Alarm
             https_address=settings.certificate_address,
         ),
         patience=lease,
+        # A copy that was restored as a rehearsal (a drill) must not notify anybody.
         post=(lambda news: not is_drill(engine) and post(news)) if post else None,
         quiet=partial(quiet_alarms, engine),
     )
@@ -160,18 +173,18 @@ def make_database_alarm(redis: Connections, settings: Settings) -> DatabaseAlarm
 
 
 def poster(settings: Settings) -> Post | None:
-    """Return what sends news of alarms to the operators, None if they gave no address."""
-    ways: list[Post] = []
+    """Return a function that sends alarms by webhook and e-mail; None if neither is configured."""
+    senders: list[Post] = []
     if settings.alarm_url:
-        ways.append(AlarmWebhook(settings.alarm_url.get_secret_value()))
+        senders.append(AlarmWebhook(settings.alarm_url.get_secret_value()))
     if settings.alarm_mail and settings.mail_server:
         addresses = mail_addresses(settings.alarm_mail)
-        ways += [partial(mail, settings.mail_server, address) for address in addresses]
-    return by_all(ways, f"{settings.links_to}/ops") if ways else None
+        senders += [partial(mail, settings.mail_server, address) for address in addresses]
+    return by_all(senders, f"{settings.links_to}/ops") if senders else None
 
 
 def pruner(engine: Engine, settings: Settings, *, skip: int = 0) -> Pruner:
-    """Return what deletes records after their retention times."""
+    """Return a `Pruner` for expired records. It skips `skip` calls after finding nothing."""
     policy = RetentionPolicy(
         fetches=timedelta(days=settings.keep_fetches_days),
         jobs=timedelta(days=settings.keep_jobs_days),

@@ -1,4 +1,7 @@
-"""What the operators' pages are made of: the commands' services, on the site's connections."""
+"""Build the services of the operator console, the site's administration pages under `/ops`.
+
+The console reuses the CLI commands' services on the site's connections.
+"""
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
@@ -18,7 +21,7 @@ from ppcfetch.wiring.commands import CommandServices, command_services
 
 @dataclass(frozen=True, slots=True)
 class Console:
-    """Everything the operators' pages can use."""
+    """The services available to the console's views."""
 
     commands: CommandServices
     overview: Callable[[], Overview]
@@ -32,6 +35,7 @@ def make_console(
     """Return the console's services, which open no connections of their own."""
     commands = command_services(settings, reading, writing, redis)
     inspector, lease = commands.inspector, settings.limits.lease
+    # Each lane (kind of request to the ad archive) has its own rate limit state in Redis.
     lanes = {
         Lane.SEARCHES: inspector,
         Lane.PICTURES: RedisInspector(redis.rest, PICTURES),

@@ -1,9 +1,12 @@
-"""Keep a copy that was restored for a drill from reaching anybody.
+"""Stop a drill from contacting the outside world.
 
-Checks, previews and notifications are jobs, which workers hold (`fetching.refresh.postgres.hold`).
-Mail about accounts waits in its queue. Whatever else opens a connection to the outside must ask
-first: alarms, the certificate check, the verifier, the reading of a provider's account, the
-question to the mail server about an address, and commands.
+A *drill* is a rehearsal of disaster recovery: `ppcfetch restore --drill` makes a copy of the site
+that must not, for example, e-mail real users or spend paid searches.
+
+Workers suspend all jobs in a drill (`fetching.refresh.postgres.hold`), and account e-mails stay
+queued. Any other code that connects to the outside must test for a drill first: alarms, the
+certificate check, the archive verifier, provider account queries, e-mail address probes and
+commands.
 """
 
 from collections.abc import Callable
@@ -19,29 +22,29 @@ from ppcfetch.infrastructure.redis.connections import Connections
 from ppcfetch.settings import Settings
 from ppcfetch.wiring.connections import make_database_alarm
 
-_SILENCE = timedelta(seconds=5)
+_DATABASE_TIMEOUT = timedelta(seconds=5)
 
 
 def refuse_in_drill(settings: Settings) -> None:
-    """Stop a command that would send or ask something. Raises: NotAllowedNow in a drill.
+    """Raise NotAllowedNow in a drill. Call this before a command contacts an outside server.
 
-    Such commands need no database, so a database that is missing, empty or down stops nothing.
+    Such commands need no database, so they may proceed if it is missing, empty or down.
     """
-    _read_unless_drill(settings)
+    _read_country_unless_drill(settings)
 
 
 def settings_for_searches(settings: Settings) -> Settings:
-    """Return a command's settings with the country of its database, if there is one to read.
+    """Return the settings with `only_country` taken from the database, if that is readable.
 
     Raises: NotAllowedNow in a drill; ConfigurationError if the settings name another country.
     """
-    country = _read_unless_drill(settings)
+    country = _read_country_unless_drill(settings)
     require_same_country(country, settings.only_country or country)
     return settings.model_copy(update={"only_country": country})
 
 
-def _read_unless_drill(settings: Settings) -> str | None:
-    """Return the country that checks would search in. Raises: NotAllowedNow in a drill."""
+def _read_country_unless_drill(settings: Settings) -> str | None:
+    """Return the country to search in, or None for all. Raises: NotAllowedNow in a drill."""
     from ppcfetch.wiring.local_stack import running_database  # noqa: PLC0415 - only for commands
 
     origin, country = Origin(), settings.only_country
@@ -51,7 +54,7 @@ def _read_unless_drill(settings: Settings) -> str | None:
         suppress(PpcFetchError),
         running_database(settings) as url,
         translated(),
-        maintenance_engine(url, silence=_SILENCE).connect() as connection,
+        maintenance_engine(url, silence=_DATABASE_TIMEOUT).connect() as connection,
     ):
         origin = read_origin(connection)
         country = country_of_checks(connection, country)
@@ -63,22 +66,24 @@ def _read_unless_drill(settings: Settings) -> str | None:
 def watch_database(
     engine: Engine, redis: Connections, settings: Settings
 ) -> Callable[[str | None], None]:
-    """Return the `note` of the alarm for an unavailable database, which a drill never raises.
+    """Return a callback that updates the "database unavailable" alarm, except in a drill.
 
-    An unavailable database cannot say what it is, so the process goes by the last answer.
+    The callback takes the current problem, or None if the database works. During an outage, it
+    relies on the last known drill status.
     """
     alarm = make_database_alarm(redis, settings)
-    was_drill, must_ask = False, True
+    was_drill, must_recheck = False, True
 
-    def note(problem: str | None) -> None:
-        nonlocal was_drill, must_ask
+    def report(problem: str | None) -> None:
+        nonlocal was_drill, must_recheck
         if problem:
-            must_ask = True  # Another database may come back under the same address.
-        elif must_ask:
+            must_recheck = True  # A different database may come back at the same URL.
+        elif must_recheck:
             with suppress(PpcFetchError):
-                was_drill = must_ask = is_drill(engine)
+                # Keep checking during a drill, because the copy may go live.
+                was_drill = must_recheck = is_drill(engine)
         if not was_drill:
             alarm.note(problem)
 
-    note(None)
-    return note
+    report(None)
+    return report

@@ -1,4 +1,4 @@
-"""What ends of jobs mean in this product, by kind."""
+"""The hooks that the generic job queue calls for each kind of job, such as when a job ends."""
 
 from ppcfetch.fetching.refresh.postgres import ends
 from ppcfetch.queue.postgres.kinds import Kinds

@@ -1,7 +1,8 @@
-"""Start all parts of `ppcfetch up`, in the order in which they need each other.
+"""Start the servers and subprocesses of `ppcfetch up`, the all-in-one launcher, in order.
 
-The launcher only watches its programs. On Linux it also imports their code once and forks them, so
-that the site, the workers and the transcriber share one copy of it in memory.
+These are the embedded PostgreSQL and Valkey (Redis), the emulator of Google's ad archive, the site,
+the workers and the transcriber (OCR). The launcher itself only supervises them. On Linux it imports
+the application once and forks, so that the last three share one copy in memory.
 """
 
 import gc
@@ -50,8 +51,8 @@ from ppcfetch.wiring.addresses import (
 from ppcfetch.wiring.site_server import PROCESSES, THREADS, gunicorn_arguments
 
 READY_SECONDS = 300.0
-"""How long each step of a start waits for a slow database or site."""
-_QUIET_SECONDS = 30.0
+"""How long each startup step waits for a slow database or site."""
+_WARN_AFTER_SECONDS = 30.0
 POLL_SECONDS = 0.1
 LOOPBACK = "127.0.0.1"
 _DEMO_SHOPS_FILE = "demo-shops"
@@ -62,6 +63,7 @@ _SHARED_CODE = (
     "web.wsgi",
     "workers.main",
 )
+"""The modules to import before forking."""
 
 
 class LocalStack:
@@ -75,14 +77,14 @@ class LocalStack:
         print_line: Callable[[str], None],
         ocr_lock: Path | None = None,
     ) -> None:
-        """Store the options; `start` does the work. `ocr_lock` installs RapidOCR if needed."""
+        """Store the options. `ocr_lock` is a lock file to install RapidOCR from, if needed."""
         self._ocr_lock = ocr_lock
         self._settings = settings
         self._supervisor = supervisor
         self._print_line = print_line
         self._servers: list[EmbeddedServer] = []
         self._retries: dict[EmbeddedServer, tuple[float, float]] = {}
-        """For each server whose restart has failed: when to try again, and after which pause."""
+        """Maps a server whose restart failed to (next retry time, current delay in seconds)."""
         self._folder = settings.data_dir.absolute()
         self._logs = self._folder / "logs"
         self._stack = ExitStack()
@@ -91,16 +93,16 @@ class LocalStack:
         """Start servers, emulator, site and workers, and return the servers' addresses.
 
         `before_workers` runs when the schema is ready, and no worker can yet lock a row.
-        Call `stop` also after an error. Raises: ConfigurationError if something is in the way.
+        Call `stop` also after an error. Raises: ConfigurationError if, say, the port is in use.
         """
-        _require_parts(self._settings)
+        _require_embedded_servers(self._settings)
         if self._settings.is_billed:
             source_key(self._settings, find_source(self._settings))
         self._folder.mkdir(parents=True, exist_ok=True)
         files.lock(self._folder)
         self._logs.mkdir(exist_ok=True)
-        self._logs.chmod(0o700)  # They say who asked for which domain.
-        # Our events go to a file, to keep the terminal readable.
+        self._logs.chmod(0o700)  # The logs reveal who requested which domain.
+        # Log to a file, to keep the terminal readable.
         log = self._stack.enter_context((self._logs / "up.log").open("a", encoding="utf-8"))
         logs.configure(stream=log, process="up")
         _require_free_port(self._settings.host, self._settings.port)
@@ -133,30 +135,30 @@ class LocalStack:
         self._stack.close()
 
     def run_once(self, name: str, module: str, *arguments: str, is_shown: bool = True) -> list[str]:
-        """Run a module as a program; see `Supervisor.run_once`."""
+        """Run a module to completion and return its output lines; `is_shown` also prints them."""
         program = self._program(name, module, *arguments)
         return self._supervisor.run_once(program, is_shown=is_shown, notices=(WAITING,))
 
     def look_after_servers(self) -> None:
         """Restart an embedded server that has died; it keeps its data and address.
 
-        A restart that fails is repeated: a full disk must not stop the site and the workers.
+        A failed restart is retried with backoff: a full disk must not stop site and workers.
         """
         for server in self._servers:
-            due, pause = self._retries.get(server, (0.0, 0.0))
-            if server.alive() or time.monotonic() < due:
+            retry_at, delay = self._retries.get(server, (0.0, 0.0))
+            if server.alive() or time.monotonic() < retry_at:
                 continue
-            if not pause:
+            if not delay:
                 structlog.get_logger().warning("server.died", name=server.name)
                 self._print_line(f"{server.name} has died; restarting it")
             try:
-                self._start(server)
+                self._start_server(server)
             except ConfigurationError as error:
-                pause = min(max(pause * 2, FIRST_PAUSE_SECONDS), MAX_PAUSE_SECONDS)
-                self._retries[server] = time.monotonic() + pause, pause
+                delay = min(max(delay * 2, FIRST_PAUSE_SECONDS), MAX_PAUSE_SECONDS)
+                self._retries[server] = time.monotonic() + delay, delay
                 log = structlog.get_logger()
                 log.warning("server.not_started", name=server.name, error=str(error))
-                self._print_line(f"{error}; trying again in {pause:g} s")
+                self._print_line(f"{error}; trying again in {delay:g} s")
             else:
                 if self._retries.pop(server, None):
                     self._print_line(f"{server.name} is running again")
@@ -166,20 +168,20 @@ class LocalStack:
 
         Raises: ConfigurationError if it takes too long.
         """
-        began, is_told = time.monotonic(), False
+        started_at, has_warned = time.monotonic(), False
         while not self._supervisor.stopping.wait(POLL_SECONDS):
             cause = _why_not_ready(self._settings)
             if cause is None:
                 self._start_transcriber()
                 return
             self._supervisor.look()
-            waited = time.monotonic() - began
+            waited = time.monotonic() - started_at
             if waited > READY_SECONDS:
                 raise ConfigurationError(
                     f"the site is not ready after {READY_SECONDS:.0f} s ({cause}): see {self._logs}"
                 )
-            if waited > _QUIET_SECONDS and not is_told:
-                is_told = True
+            if waited > _WARN_AFTER_SECONDS and not has_warned:
+                has_warned = True
                 self._print_line(f"Waiting up to {READY_SECONDS:.0f} s for the site: {cause}")
 
     def _start_transcriber(self) -> None:
@@ -200,22 +202,23 @@ class LocalStack:
         database = settings.database_url and settings.database_url.get_secret_value()
         redis = settings.redis_url and settings.redis_url.get_secret_value()
         return Addresses(
-            database=database or self._serve(_postgres(self._folder)),
-            redis=redis or self._serve(_valkey(self._folder)),
+            database=database or self._add_server(_postgres(self._folder)),
+            redis=redis or self._add_server(_valkey(self._folder)),
             archive=settings.source_address or f"http://{LOOPBACK}:{free_port()}",
             emulated=settings.source_address is None,
             source=settings.source,
         )
 
-    def _serve(self, server: EmbeddedServer) -> str:
-        part = "database" if isinstance(server, EmbeddedPostgres) else "stream"
-        self._print_line(f"Starting the {part} …")
+    def _add_server(self, server: EmbeddedServer) -> str:
+        """Start an embedded server, register it for restarts and shutdown, and return its URL."""
+        label = "database" if isinstance(server, EmbeddedPostgres) else "stream"
+        self._print_line(f"Starting the {label} …")
         self._stack.callback(server.stop)
-        self._start(server)
+        self._start_server(server)
         self._servers.append(server)
         return server.url
 
-    def _start(self, server: EmbeddedServer) -> None:
+    def _start_server(self, server: EmbeddedServer) -> None:
         server.start()
         if server.loss is not None:
             structlog.get_logger().warning("server.emptied", name=server.name, why=server.loss)
@@ -225,27 +228,27 @@ class LocalStack:
         self._supervisor.start(replace(self._program(name, module, *arguments), shares_code=True))
 
     def _program(self, name: str, module: str, *arguments: str) -> Program:
-        settings = {
+        environment = {
             "PPCFETCH_DATA_DIR": str(self._folder),
             "PPCFETCH_HOST": self._settings.host,
             "PPCFETCH_PORT": str(self._settings.port),
         }
         command = [sys.executable, "-m", module, *arguments]
-        return Program(name, command, settings, self._logs / f"{name}.log")
+        return Program(name, command, environment, self._logs / f"{name}.log")
 
 
 @contextmanager
 def running_database(settings: Settings) -> Iterator[str]:
-    """Yield the database's address; the embedded one runs meanwhile if `ppcfetch up` does not.
+    """Yield the database's URL, starting the embedded server temporarily if necessary.
 
-    Raises: ConfigurationError if no address is set and there is no embedded server.
+    Raises: ConfigurationError if no URL is set and the embedded server is not installed.
     """
-    found = running.find(settings.data_dir)
+    local = running.find(settings.data_dir)
     if settings.database_url is not None:
         yield settings.database_url.get_secret_value()
-    elif found is not None:
-        running.ignore_libpq_variables(found.database)
-        yield found.database
+    elif local is not None:
+        running.ignore_libpq_variables(local.database)
+        yield local.database
     else:
         require_local("the embedded database", otherwise=", or set PPCFETCH_DATABASE_URL")
         with _postgres(settings.data_dir.absolute()) as server:
@@ -253,7 +256,7 @@ def running_database(settings: Settings) -> Iterator[str]:
 
 
 def free_port() -> int:
-    """Return a port of this machine that nobody uses."""
+    """Return an unused local TCP port."""
     with socket.create_server((LOOPBACK, 0)) as probe:
         port: int = probe.getsockname()[1]
         return port
@@ -277,9 +280,10 @@ def _valkey(data_dir: Path) -> EmbeddedValkey:
 
 
 def _keep_demo_shops(folder: Path) -> bool:
-    """Return whether a data folder has the demo's richer shops, which only a new folder gets.
+    """Return whether the emulator should serve the extended demo shops, and persist the choice.
 
-    In a folder of an earlier release, their additional ads would be false news.
+    Only a new data folder, which has no secret key yet, gets them. In a folder from an earlier
+    release, their additional ads would wrongly be reported as news.
     """
     marker = folder / _DEMO_SHOPS_FILE
     if files.read(folder / SECRET_FILE) is None:
@@ -287,20 +291,20 @@ def _keep_demo_shops(folder: Path) -> bool:
     return marker.exists()
 
 
-def _require_parts(settings: Settings) -> None:
-    """Raise ConfigurationError if a part would have to be embedded and is not installed."""
-    parts = {
+def _require_embedded_servers(settings: Settings) -> None:
+    """Raise ConfigurationError if a server has no URL and the embedded ones are not installed."""
+    urls = {
         "PPCFETCH_DATABASE_URL": settings.database_url,
         "PPCFETCH_REDIS_URL": settings.redis_url,
         "PPCFETCH_ARCHIVE_URL": settings.source_address,
     }
-    unset = [name for name, address in parts.items() if address is None]
+    unset = [name for name, url in urls.items() if url is None]
     if unset:
         require_local("`ppcfetch up`", otherwise=f", or set {', '.join(unset)}")
 
 
 def _require_free_port(host: str, port: int) -> None:
-    """Raise ConfigurationError if the site cannot listen there."""
+    """Raise ConfigurationError if the site cannot listen on this host and port."""
     family = socket.AF_INET6 if ":" in host else socket.AF_INET
     try:
         socket.create_server((host, port), family=family).close()
@@ -317,6 +321,7 @@ def _require_free_port(host: str, port: int) -> None:
 
 
 def _why_not_ready(settings: Settings) -> str | None:
+    """Request the site's readiness endpoint. Return why it is not ready, or None if it is."""
     host = {"0.0.0.0": LOOPBACK, "::": "::1"}.get(settings.host, settings.host)  # noqa: S104 - compared, not bound
     connection = HTTPConnection(host, settings.port, timeout=5)  # the site itself may take 2 s
     try:

@@ -1,4 +1,9 @@
-"""What a start does about its source: the database learns which it is, or refuses it."""
+"""Startup checks that a process's source of ads matches the ads already in the database.
+
+A *source* is Google's archive, a paid provider, or the demo's emulator. A database holds either
+real or invented ads, from one country or from all. That is its *origin*, and a worker that does not
+match it suspends its jobs. Workers and `ppcfetch up` call this module.
+"""
 
 from collections.abc import Callable, Iterator
 from functools import wraps
@@ -19,18 +24,19 @@ from ppcfetch.queue.worker_ports import Handler, Run, until_answered
 
 
 def start_with(database: Engine, source: Source) -> Origin:
-    """Note the source, and forget what was verified of another. Raises: DatabaseUnavailable.
+    """Record the source at startup, and return the origin. Raises: DatabaseUnavailable.
 
-    A database without a country and without a check takes the source's country. That happens only
-    at a start, or a running worker would undo a later choice of all countries in setup.
+    A change of source discards the last `archive verify` result. A database with no country and no
+    check yet adopts the source's country. That happens only at startup, or a running worker would
+    undo a later choice of all countries in `ppcfetch setup`.
     """
     with translated(), database.begin() as connection:
         if source.only_country and not (
             source.is_invented and read_kind(connection) is AdKind.REAL
         ):
             choose_country(connection, source.only_country, replaces=False)
-        before = read_origin(connection).source
-        if source.is_billed if before is None else before.name != source.name:
+        previous = read_origin(connection).source
+        if source.is_billed if previous is None else previous.name != source.name:
             forget_verification(connection)
         return note_source(connection, source)
 
@@ -49,7 +55,11 @@ def refuse_unread_country(database: Engine, mistake: str) -> None:
 
 
 def open_pauses(database: Engine, source: Source, on_release: Callable[[], None]) -> PostgresPauses:
-    """Return the pauses of a starting worker. One without a source runs only jobs of its own."""
+    """Record a worker's source, and return pool pauses that also suspend it on a mismatch.
+
+    `on_release` is called when the suspension ends. A worker without a source runs only custom
+    jobs, so it cannot mismatch.
+    """
     if not source.address:
         return ReleasePauses(database)
     origin = start_with(database, source)
@@ -61,15 +71,15 @@ def open_pauses(database: Engine, source: Source, on_release: Callable[[], None]
 def in_country_of(
     database: Engine, archive: ArchiveClient, clock: Clock, handler: Handler
 ) -> Handler:
-    """Return a handler that first gives the client the database's country, for each run anew."""
+    """Wrap a job handler so that each run first sets the client to the database's country."""
 
-    def read() -> str | None:
+    def read_country() -> str | None:
         with translated(), database.begin() as connection:
             return read_only_country(connection)
 
     @wraps(handler)
     def handle(run: Run) -> Iterator[object]:
-        archive.only_country = until_answered(run, clock, read)
+        archive.only_country = until_answered(run, clock, read_country)
         yield from handler(run)
 
     return handle

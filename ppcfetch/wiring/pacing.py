@@ -1,4 +1,10 @@
-"""The rate limits of a worker: one for each lane, as the settings say."""
+"""Build a worker's rate limiters for Google's ad archive from the settings.
+
+Each *lane* (kind of request) has its own limit: searches, and the pictures and scripts that are the
+*previews* of ads. The limits are token buckets in Redis, one per *egress* (proxy or direct
+connection). A *rest* is an egress's cooldown after being blocked, and the *reserve* is the part of
+a bucket that bulk jobs leave for waiting users. `is_billed` means that a paid provider is used.
+"""
 
 from collections.abc import Mapping
 from dataclasses import replace
@@ -23,55 +29,58 @@ from ppcfetch.wiring.addresses import find_source, is_invented
 
 FIRST_REST = timedelta(minutes=15)
 SEARCHES_AT_ONCE = 5
-"""The burst of a look-up at the default rate: enough for a domain with 400 ads."""
+"""The burst size for searches at the default rate: enough for a domain with 400 ads."""
 PREVIEWS_AT_ONCE = 24
-"""How many pictures can be requested in a row before their rate counts: about a page of ads."""
+"""The burst size for pictures: about one web page of ads."""
 SCRIPTS_A_PICTURE = 0.4
-"""Scripts are requested more slowly: their host blocks an egress after some minutes at two a
-second."""
+"""The script rate relative to the picture rate. Two scripts a second get blocked within minutes."""
 NO_BURST = 1.1
-"""One request, and a head start for people over bulk work."""
+"""The smallest bucket: one request, plus a fraction that gives users a head start over bulk
+jobs."""
 NO_LIMIT = 1000
-"""Searches a second from which no job should have to wait for a new bucket to fill."""
+"""At this many searches a second or more, a new bucket starts full so that no job waits for it."""
 
-_KEYS = {Lane.SEARCHES: Keys(), Lane.PICTURES: PICTURES, Lane.SCRIPTS: SCRIPTS}
+_REDIS_KEYS = {Lane.SEARCHES: Keys(), Lane.PICTURES: PICTURES, Lane.SCRIPTS: SCRIPTS}
 
 Limiters = Mapping[Lane, PoliteRateLimiter]
 
 
 def plan_of(settings: Settings) -> Plan:
-    """Return the limits. Long rests are for every archive that is not known to be an emulator."""
-    first_rest = None
+    """Return the configured limits. Cooldowns default to long unless the archive is an emulator."""
+    cooldown = None
     if settings.block_rest_minutes is not None:
-        first_rest = timedelta(minutes=settings.block_rest_minutes)
+        cooldown = timedelta(minutes=settings.block_rest_minutes)
     elif settings.is_cautious or (settings.source_address and not is_invented(settings)):
-        first_rest = FIRST_REST
-    pictures = settings.pictures_per_second
+        cooldown = FIRST_REST
+    picture_rate = settings.pictures_per_second
     rates = {
         Lane.SEARCHES: settings.requests_per_second,
-        Lane.PICTURES: pictures,
-        Lane.SCRIPTS: pictures and pictures * SCRIPTS_A_PICTURE,
+        Lane.PICTURES: picture_rate,
+        Lane.SCRIPTS: picture_rate and picture_rate * SCRIPTS_A_PICTURE,
     }
     plan = Plan(
         settings.egresses,
         rates,
         settings.requests_per_day,
-        first_rest,
+        cooldown,
         interactive_pages=settings.interactive_pages,
         bulk_pages=settings.budget_of(Pool.BULK).pages,
         is_billed=settings.is_billed,
         ordinary_searches=settings.ask_above_pages or ORDINARY_SEARCHES,
     )
-    reserve = _rules(settings, plan, Lane.SEARCHES).reserve_at(settings.requests_per_second or 0)
+    reserve = _lane_rules(settings, plan, Lane.SEARCHES).reserve_at(
+        settings.requests_per_second or 0
+    )
     return replace(plan, reserve=reserve)
 
 
 def publish_limits(
     settings: Settings, database: Engine, redis: Connections, clock: Clock, *, consumer: str
 ) -> None:
-    """Make a worker's limits and provider those of the site and of all other workers.
+    """Store this worker's limits and provider in the database, for the site and other workers.
 
-    A worker with the wrong kind of source or country does no work, so it changes nothing.
+    A new provider or key resets blocks and buckets. A worker whose source or country does not
+    match the database runs no jobs, so it stores nothing.
     """
     plan = plan_of(settings)
     with translated(), database.begin() as connection:
@@ -90,7 +99,7 @@ def publish_limits(
 def open_limiters(
     settings: Settings, database: Engine, redis: Connections, clock: Clock, *, consumer: str
 ) -> Limiters:
-    """Return the rate limiters, and tell the site about their limits."""
+    """Publish the limits, and return a limiter for each lane. `consumer` is the worker's name."""
     publish_limits(settings, database, redis, clock, consumer=consumer)
     plan = plan_of(settings)
     buckets = partial(_buckets, settings, database, redis, clock, consumer=consumer)
@@ -99,8 +108,9 @@ def open_limiters(
         if not plan.is_billed:
             return PoliteRateLimiter(buckets(lane=lane), database, lane, plan, clock=clock)
         if lane.is_preview:
-            free = replace(plan, per_day=None)
-            return PoliteRateLimiter(buckets(lane=lane), database, lane, free, clock=clock)
+            # Providers do not bill previews, so the daily limit does not apply to them.
+            uncapped = replace(plan, per_day=None)
+            return PoliteRateLimiter(buckets(lane=lane), database, lane, uncapped, clock=clock)
         return BilledRateLimiter(buckets(lane=lane), database, lane, plan, clock=clock)
 
     return {lane: limiter(lane) for lane in Lane}
@@ -109,7 +119,7 @@ def open_limiters(
 def open_gate(
     settings: Settings, database: Engine, redis: Connections, clock: Clock, *, consumer: str
 ) -> Gate:
-    """Return what shares out the rate of searches."""
+    """Return the gate, which decides which waiting job may send the next search."""
     buckets = _buckets(settings, database, redis, clock, lane=Lane.SEARCHES, consumer=consumer)
     return Gate(database, buckets, plan_of(settings))
 
@@ -124,11 +134,11 @@ def _buckets(
     consumer: str,
 ) -> RedisRateLimiter:
     plan = plan_of(settings)
-    rules = _rules(settings, plan, lane)
+    rules = _lane_rules(settings, plan, lane)
     is_billed = plan.is_billed and not lane.is_preview
     return RedisRateLimiter(
         redis.rest,
-        _KEYS[lane],
+        _REDIS_KEYS[lane],
         egresses=plan.egresses,
         rate_per_second=plan.rates[lane],
         clock=clock,
@@ -141,9 +151,10 @@ def _buckets(
 def _provider_limits(
     database: Engine, plan: Plan, rules: RateRules
 ) -> tuple[float | None, RateRules]:
-    """Return the rate and the rules of searches, as the provider's account allows them now.
+    """Return the search rate and bucket rules that the provider's quota currently allows.
 
-    An unread account holds all searches. It gets no rate, since a guess would size the bucket.
+    The rate is None until the quota is known, since a guess would set the bucket's size. Searches
+    are suspended until then anyway.
     """
     with translated(), database.connect() as connection:
         quota = read_quota(connection)
@@ -155,10 +166,10 @@ def _provider_limits(
     return plan.rates[Lane.SEARCHES], rules
 
 
-def _rules(settings: Settings, plan: Plan, lane: Lane) -> RateRules:
-    # With long rests the rate recovers by the day, not with each answer.
+def _lane_rules(settings: Settings, plan: Plan, lane: Lane) -> RateRules:
+    # With long cooldowns, a reduced rate recovers day by day instead of with each response.
     rules = RateRules(recovery=0, longest_rest=plan.first_rest) if plan.first_rest else RateRules()
-    # The worker that tries an egress may die, and then holds up everybody's work.
+    # Limit the trial request after a cooldown: if its worker dies, all others wait for it.
     rules = replace(rules, trial=min(rules.trial, settings.limits.lease / 2))
     if lane is Lane.SCRIPTS:
         return replace(rules, burst=max(NO_BURST, plan.rates[lane] or 0))
@@ -166,6 +177,7 @@ def _rules(settings: Settings, plan: Plan, lane: Lane) -> RateRules:
         rules = replace(rules, burst=PREVIEWS_AT_ONCE)
         is_default = settings.previews_per_second is None
         return replace(rules, reserve=0.93, starts_full=True) if is_default else rules
+    # "Cautious" means that the archive may be Google's own and no rate is configured.
     if settings.is_cautious:
         return replace(rules, burst=SEARCHES_AT_ONCE, reserve=0.75, starts_full=True)
     return replace(rules, starts_full=(plan.rates[lane] or 0) >= NO_LIMIT)

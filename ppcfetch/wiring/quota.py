@@ -1,4 +1,4 @@
-"""What keeps a worker's knowledge of the provider's account up to date."""
+"""Keep the stored quota (searches left at a paid provider of ad data) up to date in a worker."""
 
 from collections.abc import Callable
 from functools import partial
@@ -15,10 +15,10 @@ from ppcfetch.queue.sweep import attempt
 def follow_account(
     database: Engine, client: ArchiveClient, *, then: Callable[[], None]
 ) -> Callable[[], None]:
-    """Read a provider's account now, in the background; return what reads it again when due.
+    """Update the quota now, in a thread, and return a callback that updates it again when due.
 
-    That calls `then` afterwards, whether or not the provider has answered. The first reading does
-    not wait for its time, because the key may have been corrected.
+    The callback then calls `then`, even if the provider did not respond. The first update is
+    forced, because the API key may just have been corrected.
     """
     if not isinstance(client, ProviderClient):
         return then
@@ -27,11 +27,11 @@ def follow_account(
         if not is_drill(database):
             update_quota(database, client.account, force=force)
 
-    first = partial(update, force=True)
-    Thread(target=attempt, args=["account", first], name="account", daemon=True).start()
+    first_update = partial(update, force=True)
+    Thread(target=attempt, args=["account", first_update], name="account", daemon=True).start()
 
-    def read_again() -> None:
+    def update_if_due() -> None:
         attempt("account", update)
         then()
 
-    return read_again
+    return update_if_due

@@ -1,4 +1,8 @@
-"""What the site is made of: reads apart from writes, and no archive client."""
+"""Build the services that the website's views use. Each web process calls `open_site` once.
+
+Reads and writes use separate connection pools. The site deliberately has no client for Google's ad
+archive: it only queues jobs, and workers make the requests.
+"""
 
 from collections.abc import Callable, Generator, Iterator, Mapping
 from contextlib import ExitStack, contextmanager
@@ -51,17 +55,17 @@ from ppcfetch.wiring.connections import make_alarms, open_engine, open_redis
 from ppcfetch.wiring.console import Console, make_console
 
 PATIENCE = timedelta(seconds=1)
-"""How long a click waits for Redis before it leaves publishing to a sweeper."""
+"""How long a request waits for Redis. After a timeout, a worker publishes the job later."""
 _READERS_IDLE_SECONDS = 60
-"""People pause between pages, and a new connection must plan every statement again."""
+"""Idle connections outlast a user's pause between pages, as new ones must replan every query."""
 
 
 @dataclass(frozen=True, slots=True)
 class Services:
-    """Everything the site can use."""
+    """The services available to the site's views."""
 
     catalogue: Catalogue
-    """Cannot write."""
+    """Read-only queries on the stored ads."""
     users: Users
     sessions: Sessions
     visits: Visits
@@ -70,28 +74,32 @@ class Services:
     keys: ApiKeys
     delete_user: Callable[[EmailAddress], None]
     read_own_data: Callable[[int], Mapping[str, Any]]
+    """Exports the personal data of the user with this ID."""
     send_mail: Callable[[Mail], None] | None
     """None if no mail server is set."""
     fetches: PostgresFetches
+    """Requests updates of one domain's ads; `imports` does so in bulk."""
     content: ContentRequests
-    """Have previews and details of ads read, for people who look at them."""
+    """Queues downloads of the previews and details of ads that a user is viewing."""
     publisher: RedisPublisher
     watches: PostgresWatches
+    """The domains that users want updated regularly."""
     lists: PostgresLists
     imports: PostgresImports
     requesters: PostgresRequesters
     verdicts: PostgresVerdicts
+    """Users' decisions on whether an advertiser is a domain's owner, a partner or somebody else."""
     subscriptions: Subscriptions
     database_facts: Callable[[], DatabaseFacts]
     read_metrics: Callable[[], bytes]
-    """Returns them in the format of Prometheus."""
+    """Returns the metrics in Prometheus format."""
     probe_stream: Callable[[], object]
     """Raises if Redis does not accept writes."""
     limiter_storage: str = field(repr=False)
-    """Where rate limits are counted."""
+    """The Redis URL for the site's rate limit counters."""
     account_mail: AccountMail | None = None
     can_mail: Callable[[str], bool] | None = None
-    """Asks the mail server whether it can send to such an address."""
+    """Asks the mail server whether it supports an e-mail address."""
     console: Console | None = None
     write_evidence: Callable[..., Generator[bytes]] | None = None
     reports: ReportLinks | None = None
@@ -104,10 +112,12 @@ class Services:
     second_factors: SecondFactors | None = None
     address_changes: AddressChanges | None = None
     form_answers: FormAnswers | None = None
+    """Cached responses to forms, so that a double click gets the same response."""
     logos: Logos | None = None
 
 
 def _can_mail(database: Engine, server: MailServer, address: str) -> bool:
+    # A copy that was restored as a rehearsal (a drill) must not contact the mail server.
     return is_drill(database) or can_send_to(server, address)
 
 

@@ -1,4 +1,4 @@
-"""What a process of the site does for operators beside answering requests."""
+"""Periodic background tasks that each web process runs in threads, alongside its requests."""
 
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
@@ -23,18 +23,19 @@ from ppcfetch.wiring.drill import watch_database
 from ppcfetch.wiring.site import PATIENCE
 
 _ROUNDS_TO_PRUNE = 20
-"""Five minutes, as a rule. What is deleted then has been kept for a day or more."""
+"""Old account mail is deleted every 20 rounds (five minutes by default); it is at least a day
+old."""
 
 
 @contextmanager
 def site_background(settings: Settings) -> Iterator[None]:
-    """Share counts, retry account mail, free memory, and look for alarms while no worker does."""
+    """Publish counters, retry account mail, free memory, and check alarms while no worker does."""
     addresses, every = find_addresses(settings), settings.sweep_every
     with ExitStack() as stack:
         application = with_release(SITE_CONNECTION)
         engine = open_engine(stack, addresses.database, application, size=1, ping=False)
         redis = open_redis(stack, addresses.redis, patience=PATIENCE)
-        watch = partial(
+        check_alarms = partial(
             watch_without_workers,
             engine,
             make_alarms(engine, redis, settings),
@@ -43,7 +44,7 @@ def site_background(settings: Settings) -> Iterator[None]:
             turn=every * TURN_IN_ROUNDS,
         )
         attempt("settings", partial(note_settings, engine, "the site", settings.shared))
-        stack.enter_context(repeating("alarms", watch, every))
+        stack.enter_context(repeating("alarms", check_alarms, every))
         server = settings.mail_server
         sender = None if server is None else partial(send, server)
         mail, site = AccountMail(engine), settings.links_to

@@ -1,4 +1,4 @@
-"""Print alarms in the terminal of `ppcfetch up`, whose programs write only to their logs."""
+"""Print operator alarms in the terminal of `ppcfetch up`, whose subprocesses only write logs."""
 
 import time
 from collections.abc import Callable
@@ -8,7 +8,7 @@ from ppcfetch.errors import PpcFetchError
 from ppcfetch.infrastructure.database.engine import maintenance_engine
 from ppcfetch.operations.alarms import Alarms
 
-_SILENCE = timedelta(seconds=5)
+_DB_TIMEOUT = timedelta(seconds=5)
 
 
 class TerminalAlarms:
@@ -16,16 +16,16 @@ class TerminalAlarms:
 
     def __init__(self, url: str, every: timedelta, print_line: Callable[[str], None]) -> None:
         # Without a pool, no connection is open when a program is forked.
-        self._alarms = Alarms(maintenance_engine(url, silence=_SILENCE), {}, patience=every)
-        self._every, self._print_line = every.total_seconds(), print_line
-        self._next = time.monotonic() + self._every  # Workers first end what was mended.
+        self._alarms = Alarms(maintenance_engine(url, silence=_DB_TIMEOUT), {}, patience=every)
+        self._interval, self._print_line = every.total_seconds(), print_line
+        self._next_poll = time.monotonic() + self._interval  # Let workers clear stale alarms first.
         self._printed: set[str] = set()
 
     def look(self) -> None:
-        """Print what has changed, unless the last look was a moment ago."""
-        if time.monotonic() < self._next:
+        """Print the alarms that have begun or ended, polling at most once per interval."""
+        if time.monotonic() < self._next_poll:
             return
-        self._next = time.monotonic() + self._every
+        self._next_poll = time.monotonic() + self._interval
         try:
             alarms = {alarm.name: alarm.message for alarm in self._alarms.noted()}
         except PpcFetchError:

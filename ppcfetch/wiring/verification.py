@@ -1,4 +1,9 @@
-"""What verifying the archive's answers is made of, for a command and for workers."""
+"""Set up verification: probes that detect changes in the responses of Google's ad archive.
+
+Workers run a `Verifier` in the background; `ppcfetch archive verify` and `record` call
+`open_session` directly. Each request needs a *permit* from the rate limiter of its *lane*
+(searches, pictures or scripts). The permit names the *egress*, the proxy or direct route to use.
+"""
 
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
@@ -34,13 +39,15 @@ from ppcfetch.wiring.connections import open_client
 from ppcfetch.wiring.pacing import Limiters
 
 Acquire = Callable[[], Permit | timedelta]
+"""A function that returns a permit, or else how long to wait before trying again."""
 LONGEST_WAIT = timedelta(minutes=5)
 
 
 class Verifier:
-    """Verifies the archive's responses when that is due, and after a job has died.
+    """Verifies the archive's responses periodically, and after a job has failed permanently.
 
-    It stays within a worker's rate limits, and reports blocks to them.
+    It uses the worker's rate limiters, and reports blocks to them. With a `gate`, its searches take
+    turns with those of jobs.
     """
 
     def __init__(
@@ -61,7 +68,7 @@ class Verifier:
         self._thread: Thread | None = None
 
     def start(self) -> None:
-        """Run in a thread of its own, since taking turns with jobs lasts minutes."""
+        """Call `run` in a thread, unless one is running. Waiting for permits can take minutes."""
         if self._thread is None or not self._thread.is_alive():
             self._thread = Thread(target=attempt, args=["verify", self.run], daemon=True)
             self._thread.start()
@@ -71,31 +78,32 @@ class Verifier:
         self._stopping.set()
 
     def run(self) -> None:
-        """Ask what is due, unless the archive is being left alone."""
+        """Run the verification that is due, unless requests to the archive are suspended."""
         if (due := _due(self._settings, self._database)) is None:
             return
         with translated(), self._database.connect() as connection:
             if read_pace(connection).continues_at:
                 return
             country = read_only_country(connection)
-        searches = self._limiters[Lane.SEARCHES]
-        with open_session(self._settings, Journal(), limiter=searches) as session:
+        search_limiter = self._limiters[Lane.SEARCHES]
+        with open_session(self._settings, Journal(), limiter=search_limiter) as session:
             session.archive.only_country = country
             session.paced = self._send
             _ask_what_is_due(due, session, self._database)
 
     def _send(self, lane: Lane, request: Callable[..., object]) -> object:
         limiter = self._limiters[lane]
-        permit = self._wait_for_turn(lane)
+        permit = self._wait_for_permit(lane)
         try:
-            answer = request(via=permit.egress)
+            response = request(via=permit.egress)
         except Retryable as failure:
             limiter.failed(permit, failure)
             raise
         limiter.succeeded(permit)
-        return answer
+        return response
 
-    def _wait_for_turn(self, lane: Lane) -> Permit:
+    def _wait_for_permit(self, lane: Lane) -> Permit:
+        """Wait for a permit. Raises: NotYet if that would take too long, or after `stop`."""
         acquire, gate = self._limiters[lane].acquire, None if lane.is_preview else self._gate
         while not self._stopping.is_set():
             permit = gate.acquire_without_job(acquire) if gate else acquire(Pool.BULK)
@@ -108,7 +116,11 @@ class Verifier:
 
 
 def _due(settings: Settings, database: Engine) -> Due | None:
-    """Return what to ask. A provider's searches cost money, and its interface is documented."""
+    """Return which verification is due, or None if there is none or this worker must not run it.
+
+    Paid providers are skipped, because their searches cost money and their API is documented. So
+    are restore rehearsals (drills), and sources that do not match the database.
+    """
     source = find_source(settings)
     if source.is_billed or (due := due_question(database)) is None or is_drill(database):
         return None
@@ -118,13 +130,14 @@ def _due(settings: Settings, database: Engine) -> Due | None:
 
 
 def _ask_what_is_due(due: Due, session: Session, database: Engine) -> bool:
-    """Store what the archive answers; return whether one question was enough."""
+    """Run the due probes and store the result. Return True if a single spot check was enough."""
     if due is Due.ONE_QUESTION and answers_as_expected(session):
         note_answer(database)
         return True
-    checks = verify(session, with_one_search=due is Due.FIRST_PAGE)
-    if checks[0].holds is not None:
-        store_verification(database, checks)
+    probes = verify(session, with_one_search=due is Due.FIRST_PAGE)
+    # If even the first probe was inconclusive, there is nothing to store.
+    if probes[0].holds is not None:
+        store_verification(database, probes)
     return False
 
 
@@ -136,18 +149,18 @@ def open_session(
     *,
     limiter: PoliteRateLimiter | None = None,
 ) -> Iterator[Session]:
-    """Yield what asks the archive, and close it at the end.
+    """Yield the clients for the probes, which record their traffic in `journal`.
 
-    `acquire` is that of the workers' rate limiter; without it, the process limits itself.
+    Pass `acquire` to share the workers' rate limit; otherwise an in-process limiter is used.
     """
     source = find_source(settings)
     clock = SystemClock()
     if acquire is None:
-        own = LocalRateLimiter(settings.egresses, settings.requests_per_second, clock)
-        own.shared_by(1)
-        acquire = own.acquire
+        local_limiter = LocalRateLimiter(settings.egresses, settings.requests_per_second, clock)
+        local_limiter.shared_by(1)
+        acquire = local_limiter.acquire
 
-    def take_turn() -> str:
+    def wait_for_egress() -> str:
         while not isinstance(permit := acquire(), Permit):
             clock.sleep(permit.total_seconds())
         return permit.egress
@@ -162,6 +175,6 @@ def open_session(
                 )
             ),
             domain,
-            take_turn,
+            wait_for_egress,
             source=source,
         )

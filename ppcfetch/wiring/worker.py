@@ -1,4 +1,11 @@
-"""What a worker process is made of."""
+"""Assemble a worker process: its connections, job handlers and periodic tasks.
+
+`workers.main` calls `open_worker` to get the `WorkerPorts`, the services that the generic worker
+loop runs on. The main kind of job is a *walk*, which pages through a domain's ads at a *source*
+(Google's archive, a paid provider or the emulator). A *preview* is an ad's picture or script. The
+*gate* decides which job may send the next search, and the *meter* counts billed searches. A *lease*
+is a worker's expiring right to run a job; a *sweep* is its periodic maintenance round.
+"""
 
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import ExitStack, contextmanager, suppress
@@ -97,16 +104,16 @@ from ppcfetch.wiring.quota import follow_account
 from ppcfetch.wiring.verification import Verifier
 
 BESIDE_SLOTS = 5
-"""Connections beside one for each slot: for admission, sweeps, judging, alarms and pauses."""
+"""Connections on top of one per job thread: for admission, sweeps, events, alarms and pauses."""
 LEASING = 2
-"""Connections of the main loop, which takes leases, and of the thread that settles."""
-_UNPRUNED = 19
-"""Sweeps that do not prune, after one that found nothing to delete: five minutes in all."""
+"""One connection for the main loop, which takes leases, and one for recording job outcomes."""
+_PRUNE_SKIPS = 19
+"""After finding nothing to delete, pruning skips this many sweeps (five minutes in all)."""
 
 
 @dataclass(frozen=True, slots=True)
 class Tools:
-    """What handlers may be made of. Give the stack whatever has to be closed."""
+    """The resources from which job handlers are built. Register any cleanup on `stack`."""
 
     stack: ExitStack
     settings: Settings
@@ -115,19 +122,20 @@ class Tools:
     redis: Connections
     clock: Clock
     consumer: str
+    """The worker's consumer name in Redis, such as `bulk.1`."""
     kinds: Kinds
     connect: Callable[[Proxy | None], Transport] = Transport
     stopping: ExitStack = field(default_factory=ExitStack)
-    """Its callbacks are called when the worker begins to stop."""
+    """Callbacks to run as soon as the worker begins to shut down."""
 
     @property
     def steps(self) -> Steps:
-        """What stores the steps of a job."""
+        """The store in which handlers save a job's progress."""
         return Steps(self.database, self.clock, self.kinds)
 
 
 def all_kinds(tools: Tools) -> Mapping[str, Handler]:
-    """Return the handlers of the product's own kinds of jobs."""
+    """Return the handler for each built-in kind of job."""
     settings, patience = tools.settings, tools.settings.limits.lease
     source = find_source(settings)
     if source.is_billed and not settings.is_billed:
@@ -135,9 +143,9 @@ def all_kinds(tools: Tools) -> Mapping[str, Handler]:
             f"`ppcfetch up` uses {source.title}; so that this worker keeps to its plan too, set"
             f" PPCFETCH_SOURCE={source.name}"
         )
-    if unlisted := [one for one in settings.placements if not source.can_search(one)]:
+    if unsupported := [code for code in settings.placements if not source.can_search(code)]:
         raise ConfigurationError(
-            f"PPCFETCH_COUNTRIES: {source.title} cannot search in {', '.join(unlisted)}"
+            f"PPCFETCH_COUNTRIES: {source.title} cannot search in {', '.join(unsupported)}"
         )
     limiters = _limiters(tools)
     rate_limiter = limiters[Lane.SEARCHES]
@@ -190,12 +198,12 @@ def all_kinds(tools: Tools) -> Mapping[str, Handler]:
 
     previews = partial(
         read_previews,
-        access=_previews(tools, limiters),
+        access=_preview_access(tools, limiters),
         steps=tools.steps,
         window=settings.previews,
     )
     details = partial(read_details, ad_pages=archive, access=access, steps=tools.steps)
-    of_ads: Handler = partial(
+    ad_details: Handler = partial(
         read_many_details,
         ad_pages=archive,
         access=access,
@@ -205,16 +213,21 @@ def all_kinds(tools: Tools) -> Mapping[str, Handler]:
     outlet = Outlet(settings.links_to, settings.mail_server, settings.private_networks)
     message = partial(send_message, database=tools.database, steps=tools.steps, outlet=outlet)
 
-    def needing(feature: Feature, handler: Handler) -> Handler:
-        return handler if source.offers(feature) else partial(_skip, steps=tools.steps)
+    def if_supported(feature: Feature, handler: Handler) -> Handler:
+        return handler if source.offers(feature) else partial(_skip_job, steps=tools.steps)
 
-    of_ads = needing(Feature.DETAILS, of_ads)
-    searching: dict[str, Handler] = {
+    ad_details = if_supported(Feature.DETAILS, ad_details)
+    search_handlers: dict[str, Handler] = {
         WALK: walk,
-        COUNTRIES: lambda run: (of_ads if "creatives" in run.lease.job.task else countries)(run),
-        DETAILS: needing(Feature.DETAILS, details),
-        PROFILE: needing(Feature.PROFILES, partial(read_profile, access=access, steps=tools.steps)),
-        SUGGESTIONS: needing(
+        # A task that lists specific ads ("creatives") reads their details instead of searching.
+        COUNTRIES: lambda run: (ad_details if "creatives" in run.lease.job.task else countries)(
+            run
+        ),
+        DETAILS: if_supported(Feature.DETAILS, details),
+        PROFILE: if_supported(
+            Feature.PROFILES, partial(read_profile, access=access, steps=tools.steps)
+        ),
+        SUGGESTIONS: if_supported(
             Feature.NAME_SEARCH,
             partial(
                 fetch_suggestions,
@@ -226,12 +239,12 @@ def all_kinds(tools: Tools) -> Mapping[str, Handler]:
         ),
     }
     in_country = partial(in_country_of, tools.database, archive, tools.clock)
-    handlers = {kind: in_country(handler) for kind, handler in searching.items()}
+    handlers = {kind: in_country(handler) for kind, handler in search_handlers.items()}
     return {**handlers, PREVIEWS: previews, MESSAGE: message}
 
 
-def _skip(run: Run, *, steps: Steps) -> Iterator[None]:
-    """End a job that the source has no feature for, without taking a permit or storing anything."""
+def _skip_job(run: Run, *, steps: Steps) -> Iterator[None]:
+    """Finish a job that the source does not support, without a request or a result."""
     steps.save(run, {}, ended=True)
     yield
 
@@ -248,8 +261,8 @@ def _gate(tools: Tools) -> Gate:
     )
 
 
-def _previews(tools: Tools, limiters: Limiters) -> PreviewAccess:
-    """Return the way to previews, whose hosts have rate limits of their own."""
+def _preview_access(tools: Tools, limiters: Limiters) -> PreviewAccess:
+    """Return the client and limiters for previews, whose hosts have their own rate limits."""
     settings = tools.settings
     source = find_source(settings)
     failures = HostFailures(tools.database, tools.clock)
@@ -275,12 +288,15 @@ def _previews(tools: Tools, limiters: Limiters) -> PreviewAccess:
         database=tools.database,
         clock=tools.clock,
         patience=settings.limits.lease / 2,
-        lanes=_lanes(settings),
+        lanes=_preview_slots(settings),
     )
 
 
-def _lanes(settings: Settings) -> int:
-    """Return how many domains are read unasked at once: one thread keeps several egresses busy."""
+def _preview_slots(settings: Settings) -> int:
+    """Return for how many domains previews are downloaded concurrently in the background.
+
+    One thread keeps several egresses (proxies) busy, so every fourth egress adds one domain.
+    """
     return LANES + len(settings.egresses) // 4
 
 
@@ -293,10 +309,10 @@ def open_worker(
     make_handlers: Callable[[Tools], Mapping[str, Handler]] = all_kinds,
     kinds: Kinds = KINDS,
 ) -> Iterator[WorkerPorts]:
-    """Open a worker's ports, and close them at the end; the consumer name is freed first.
+    """Yield a worker's services. On exit, its consumer name is released before Redis is closed.
 
-    Raises: ConfigurationError if the servers cannot work for us as they are set up; Unavailable if
-    one of them does not answer, after which a supervisor should start the worker again.
+    Raises: ConfigurationError if a server is misconfigured; Unavailable if one does not respond, in
+    which case a supervisor should restart the worker.
     """
     addresses, limits, keys = find_addresses(settings), settings.limits, Keys()
     process = this_process(settings.worker_name)
@@ -304,22 +320,23 @@ def open_worker(
         open_pool = partial(
             _open_pool, stack, addresses.database, process=process, lease=limits.lease
         )
-        work = open_pool(f"ppcfetch {pool}", size=threads + BESIDE_SLOTS)
+        engine = open_pool(f"ppcfetch {pool}", size=threads + BESIDE_SLOTS)
         redis = open_redis(stack, addresses.redis, patience=limits.renew)
-        _refuse_what_cannot_work(work, redis)
-        refuse_unread_country(work, why_country_is_unread())
-        # Or until the first sweep, the next worker would take this one for another installation's.
-        RedisStreamMaintenance(redis.rest, keys).forget_other_epoch(read_epoch(work))
-        name = _take_name(
-            stack, work, redis, pool=pool, settings=settings, threads=threads, process=process
+        _require_healthy_servers(engine, redis)
+        refuse_unread_country(engine, why_country_is_unread())
+        # Clear an earlier database's marker from Redis now. Otherwise, until the first sweep, the
+        # next worker would think that this one belongs to another installation.
+        RedisStreamMaintenance(redis.rest, keys).forget_other_epoch(read_epoch(engine))
+        name = _register_worker(
+            stack, engine, redis, pool=pool, settings=settings, threads=threads, process=process
         )
-        note_failure = _record_run(stack, work, process, pool)
-        queue_outdated(work)
+        mark_crashed = _record_run(stack, engine, process, pool)
+        queue_outdated(engine)
         consumer = name.holder.consumer
-        tools = Tools(stack, settings, addresses, work, redis, SystemClock(), consumer, kinds)
+        tools = Tools(stack, settings, addresses, engine, redis, SystemClock(), consumer, kinds)
         handlers = make_handlers(tools)
-        publish = partial(publish_limits, settings, work, redis, tools.clock, consumer=consumer)
-        pauses = open_pauses(work, find_source(settings), publish)
+        publish = partial(publish_limits, settings, engine, redis, tools.clock, consumer=consumer)
+        pauses = open_pauses(engine, find_source(settings), publish)
         open_jobs = partial(PostgresJobs, limits=limits, kinds=kinds, runs=handlers.keys())
         leasing = open_pool(f"ppcfetch lease {pool}", size=LEASING, one_plan=True)
         yield WorkerPorts(
@@ -335,36 +352,39 @@ def open_worker(
             acks=RedisAcknowledger(redis.rest, keys, pool),
             renewing_acks=RedisAcknowledger(redis.renewing, keys, pool),
             due=PostgresDue(
-                work, limits, pruner(work, settings, skip=_UNPRUNED).prune, settings.window
+                engine, limits, pruner(engine, settings, skip=_PRUNE_SKIPS).prune, settings.window
             ),
             publisher=RedisPublisher(redis.rest, keys),
             maintenance=RedisStreamMaintenance(redis.rest, keys),
             pauses=pauses,
             handlers=handlers,
             clock=tools.clock,
-            schedule=_schedule(settings, work, redis, pauses),
-            queue_messages=partial(queue_due, work, settings.schedule_every),
+            schedule=_make_scheduler(settings, engine, redis, pauses),
+            queue_messages=partial(queue_due, engine, settings.schedule_every),
             update_alerts=partial(
                 update_alerts,
-                work,
+                engine,
                 settings.sweep_every / 4,
                 settings.pages_per_day,
                 searches_names=find_source(settings).offers(Feature.NAME_SEARCH),
             ),
-            judge_wordings=partial(_derive_events, work, settings, _chart_sampler(work, settings)),
-            watch=_watch(tools),
-            # Also without a rate: jobs may still wait for one that was set before.
+            judge_wordings=partial(
+                _derive_events, engine, settings, _chart_sampler(engine, settings)
+            ),
+            watch=_make_monitor(tools),
+            # Needed even without a rate limit: jobs may still be waiting under an earlier one.
             call_next=partial(_gate(tools).call_next, RedisPublisher(redis.rest, keys)),
             hurry=tools.stopping.close,
-            idle_chores=partial(idle_chores, work),
-            note_database=watch_database(work, redis, settings),
-            is_first_start=sweeper_turn(work) is None,
-            note_failure=note_failure,
-            log_in=partial(_log_in, ConnectionProbe(addresses.database), addresses.redis),
+            idle_chores=partial(idle_chores, engine),
+            note_database=watch_database(engine, redis, settings),
+            is_first_start=sweeper_turn(engine) is None,
+            note_failure=mark_crashed,
+            log_in=partial(_check_logins, ConnectionProbe(addresses.database), addresses.redis),
         )
 
 
-def _log_in(database: ConnectionProbe, redis_url: str) -> None:
+def _check_logins(database: ConnectionProbe, redis_url: str) -> None:
+    """Raise an error unless PostgreSQL and Redis still accept new connections."""
     database.check()
     check_redis_login(redis_url)
 
@@ -379,33 +399,36 @@ def _open_pool(
     size: int,
     one_plan: bool = False,
 ) -> Engine:
-    """Return connections of which each shows that this process lives."""
+    """Return a pool whose connections each show other workers that this process is alive."""
     engine = open_engine(stack, url, application, size=size, lease=lease, one_plan=one_plan)
     show_presence(engine, process, lease)
     return engine
 
 
 def _chart_sampler(database: Engine, settings: Settings) -> ChartSampler | None:
-    """Return what fills the marks of the demo's charts with ads, or None outside the demo."""
+    """Return the sampler of example ads for the demo's chart markers; None outside the demo."""
     is_wanted = settings.has_own_emulator and settings.previews > 0
     return ChartSampler(database, previews=settings.previews) if is_wanted else None
 
 
 def _derive_events(database: Engine, settings: Settings, sampler: ChartSampler | None) -> int:
-    """Do each kind of work that the ends of checks have queued, for a part of a sweep's round."""
-    done, length = 0, settings.sweep_every / 4
+    """Process the follow-up work queued by finished checks, and return how many items were done.
+
+    Each of the four tasks gets a quarter of the sweep interval, and runs even if another fails.
+    """
+    done, time_limit = 0, settings.sweep_every / 4
     finish = partial(finish_queued, previews=settings.previews, placements=settings.placements)
     with Failures() as failures:
         for derive in (finish, count_queued, judge_wordings, fill_past):
             with failures.kept():
-                done += derive(database, length)
+                done += derive(database, time_limit)
         if sampler:
             sampler.queue_samples()
     return done
 
 
-def _watch(tools: Tools) -> Callable[[], None]:
-    """Return what follows a sweep: looking for alarms, and for changes of archive or plan."""
+def _make_monitor(tools: Tools) -> Callable[[], None]:
+    """Return the task that follows a sweep: check alarms, and the quota or the archive's format."""
     settings = tools.settings
     alarms = make_alarms(tools.database, tools.redis, settings)
     if settings.is_billed:
@@ -423,20 +446,24 @@ def _watch(tools: Tools) -> Callable[[], None]:
     return watch
 
 
-def _refuse_what_cannot_work(database: Engine, redis: Connections) -> None:
+def _require_healthy_servers(database: Engine, redis: Connections) -> None:
+    """Raise Unavailable for a temporary server problem, or ConfigurationError for a lasting one."""
     findings = examine_servers(
-        lambda: replace(database_facts(database), outdated=""),  # Such a worker starts, and waits.
+        # An outdated release is not an error here: the worker starts, but runs no jobs.
+        lambda: replace(database_facts(database), outdated=""),
         partial(redis_facts, redis.rest, Keys()),
         partial(read_epoch, database),
     )
-    bad = [one for one in findings if one.verdict is Verdict.BAD]
-    if any(one.away for one in bad):
-        raise Unavailable("; ".join(one.found for one in bad if one.away))
-    if bad:
-        raise ConfigurationError("\n".join(f"{b.check}: {b.found} ({b.advice})" for b in bad))
+    faults = [fault for fault in findings if fault.verdict is Verdict.BAD]
+    if any(fault.away for fault in faults):
+        raise Unavailable("; ".join(fault.found for fault in faults if fault.away))
+    if faults:
+        raise ConfigurationError(
+            "\n".join(f"{fault.check}: {fault.found} ({fault.advice})" for fault in faults)
+        )
 
 
-def _take_name(
+def _register_worker(
     stack: ExitStack,
     database: Engine,
     redis: Connections,
@@ -446,12 +473,12 @@ def _take_name(
     threads: int,
     process: str,
 ) -> ConsumerName:
-    """Return a name for this worker. Until it ends, others see that it is alive."""
+    """Reserve a consumer name, and register this worker as alive until `stack` closes."""
     lease = settings.limits.lease
     name = take_name(redis.renewing, Keys(), pool=pool, process=process, lease=lease)
 
     def release() -> None:
-        # While a server is unavailable, what it knows of this worker expires.
+        # If a server is unavailable, the registration there expires by itself.
         with suppress(StreamUnavailable):
             name.release()
         with suppress(DatabaseUnavailable):
@@ -467,31 +494,34 @@ def _take_name(
 
 
 def _record_run(stack: ExitStack, database: Engine, process: str, pool: Pool) -> Callable[[], None]:
-    """Record this process until it stops; return a function that makes that stop a death.
+    """Record this process until it exits cleanly. A record that remains counts as a crash.
 
-    An exception is a death too, unless the worker refuses to start over a setting or a server.
+    The record remains if the returned function was called, or after an exception other than a
+    refusal to start because of a setting or a server.
     """
     has_failed = Event()
 
-    def end(_kind: object, error: BaseException | None, _traceback: object) -> None:
+    def on_exit(_kind: object, error: BaseException | None, _traceback: object) -> None:
         is_refusal = isinstance(error, (ConfigurationError, Unavailable))
         has_crashed = isinstance(error, Exception) and not is_refusal
         if not (has_crashed or has_failed.is_set()):
             with suppress(DatabaseUnavailable):
                 forget_run(database, process)
 
-    stack.push(end)
+    stack.push(on_exit)
     begin_run(database, process, pool)
     return has_failed.set
 
 
-def _schedule(settings: Settings, work: Engine, redis: Connections, pauses: Pauses) -> Schedule:
-    """Return what a sweep calls to request outdated domains, and previews that wait in line."""
-    checks = partial(
+def _make_scheduler(
+    settings: Settings, engine: Engine, redis: Connections, pauses: Pauses
+) -> Schedule:
+    """Return the sweep task that queues outdated watched domains and waiting previews."""
+    queue_checks = partial(
         schedule,
         settings.schedule_every,
-        watched=PostgresWatches(work, work),
-        imports=PostgresImports(work, settings.window),
+        watched=PostgresWatches(engine, engine),
+        imports=PostgresImports(engine, settings.window),
         publisher=RedisPublisher(redis.rest, Keys()),
         pauses=pauses,
         reach=settings.reach,
@@ -500,8 +530,8 @@ def _schedule(settings: Settings, work: Engine, redis: Connections, pauses: Paus
     )
 
     def run() -> int:
-        correct_future_times(work)
-        PostgresPauses(work).end_expired()
-        return catch_up(work, _lanes(settings)) + checks() + store_missing(work)
+        correct_future_times(engine)
+        PostgresPauses(engine).end_expired()
+        return catch_up(engine, _preview_slots(settings)) + queue_checks() + store_missing(engine)
 
     return run

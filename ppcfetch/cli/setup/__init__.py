@@ -1,4 +1,4 @@
-"""`ppcfetch setup`: ask for a source, an account and a mail server, try them, and save them.
+"""The `ppcfetch setup` wizard, which configures a source of ads, an account and a mail server.
 
-Start at `command`.
+`command` drives it, `questions` prompts for and tests the answers, and `settings_file` saves them.
 """

@@ -1,4 +1,9 @@
-"""`ppcfetch setup`: the order of the questions, and what is stored once all are answered."""
+"""`ppcfetch setup`: the wizard that switches an installation from the demo to real ads.
+
+It asks for a source of ads (Google or a paid provider), an optional country, an operator
+(administrator) account and a mail server. `Questions` prompts for and tests each answer. This
+module orders the questions, and finally writes the database and the settings file.
+"""
 
 import os
 import signal
@@ -32,8 +37,8 @@ from ppcfetch.wiring.addresses import DEMO_EMAIL, find_source
 from ppcfetch.wiring.connections import open_engine
 from ppcfetch.wiring.local_stack import running_database
 
-_OWN_FILE = Path(".env")
-_OWN_FOLDER = "ppcfetch-data"
+_DEFAULT_FILE = Path(".env")
+_DEFAULT_FOLDER = "ppcfetch-data"
 _PATH = click.Path(path_type=Path)
 
 
@@ -47,13 +52,13 @@ _PATH = click.Path(path_type=Path)
     "--data-dir",
     type=_PATH,
     callback=refuse_dash,
-    help=f"Folder for real ads, at first ~/{_OWN_FOLDER} (PPCFETCH_DATA_DIR).",
+    help=f"Folder for real ads, at first ~/{_DEFAULT_FOLDER} (PPCFETCH_DATA_DIR).",
 )
 @click.option(
     "--file",
     type=_PATH,
     callback=refuse_dash,
-    default=_OWN_FILE,
+    default=_DEFAULT_FILE,
     help="The file of settings to change, by default .env.",
 )
 @click.option("--no-input", is_flag=True, help="Ask nothing, as without a terminal.")
@@ -64,35 +69,40 @@ def setup(file: Path, *, no_mail: bool, no_input: bool, **options: str | Path | 
     answer. Scripts pass secrets as PPCFETCH_SOURCE_KEY, PPCFETCH_USER_PASSWORD and
     PPCFETCH_MAIL_URL (smtp://user:password@host:587).
     """
-    stored, environment = SettingsFile(file), settings_in_environment()
-    given = environment | {name: str(value) for name, value in options.items() if value}
+    env_file, environment = SettingsFile(file), settings_in_environment()
+    presets = environment | {name: str(value) for name, value in options.items() if value}
     if no_mail:
-        given["mail_url"] = "none"
-    questions = Questions(stored.values, given, is_interactive=sys.stdin.isatty() and not no_input)
+        presets["mail_url"] = "none"
+    questions = Questions(
+        env_file.values, presets, is_interactive=sys.stdin.isatty() and not no_input
+    )
     try:
         with ExitStack() as stack:
-            _ask_and_save(questions, stored, stack)
+            _ask_and_save(questions, env_file, stack)
     except (click.Abort, KeyboardInterrupt):
         raise SystemExit("\nStopped. Nothing was saved.") from None
-    with suppress(KeyError, InvalidFilter):  # "UK" in the shell agrees with the answer GB.
+    with suppress(KeyError, InvalidFilter):  # Normalise, so that UK equals the answer GB.
         if country := parse_only_country(environment.pop("only_country")):
             environment["only_country"] = country
+    # Environment variables override the file, so warn about those that contradict an answer.
     for name, value in questions.answers.items():
         if name != "data_dir" and environment.get(name, value) != value:
             variable = f"{PREFIX}{name.upper()}"
             click.echo(f"Unset {variable} in this shell, or it replaces your answer.", err=True)
     click.echo(f"The settings are in {file}, which only you can read.")
-    if file == _OWN_FILE:
-        _say_what_is_next(questions.settings())
+    if file == _DEFAULT_FILE:
+        _print_next_steps(questions.settings())
 
 
-def _ask_and_save(questions: Questions, stored: SettingsFile, stack: ExitStack) -> None:
+def _ask_and_save(questions: Questions, env_file: SettingsFile, stack: ExitStack) -> None:
+    # Restore the Ctrl-C handler at the end; it is disabled below.
     stack.callback(signal.signal, signal.SIGINT, signal.getsignal(signal.SIGINT))
-    _choose_place(questions)
+    _choose_data_dir(questions)
     settings = questions.settings()
+    # Open the database lazily, so that an aborted setup does not create an embedded one.
     open_database = cache(partial(_open_database, stack, settings))
     is_new = settings.database_url is None and not (settings.data_dir / "postgres").exists()
-    engine = None if is_new else _with_current_schema(*open_database())
+    engine = None if is_new else _engine_if_migrated(*open_database())
     if engine is not None and is_drill(engine):
         raise NotAllowedNow(
             "this database is a copy for a drill, and setup would try the source and the mail"
@@ -100,12 +110,13 @@ def _ask_and_save(questions: Questions, stored: SettingsFile, stack: ExitStack) 
         )
     questions.ask_for_source()
     if engine is not None:
-        _require_same_kind(engine, questions.settings())
+        _refuse_demo_database(engine, questions.settings())
     _ask_for_country(questions, engine)
     operator = first_operator(engine, other_than=DEMO_EMAIL) if engine else None
     address, password = questions.ask_for_account(operator, partial(_has_account, engine))
     questions.ask_for_mail(address)
-    # The rest takes seconds, and must not stop between the account and the settings.
+    # Ignore Ctrl-C for the few seconds of saving, so that the account and the settings are both
+    # saved.
     signal.signal(signal.SIGINT, lambda *_: None)
     click.echo("\nSaving …")
     url, database = open_database()
@@ -114,16 +125,16 @@ def _ask_and_save(questions: Questions, stored: SettingsFile, stack: ExitStack) 
     country = questions.answers["only_country"]
     with translated(), database.begin() as connection:
         require_same_country(choose_country(connection, country, replaces=True), country)
-    before = questions.old_address
-    if before and (old := Users(database).by_email(EmailAddress(before))):
-        moving = by_this_user(Action.CHANGE_ADDRESS, "ppcfetch setup")
-        AddressChanges(database).change(old.user, address, moving)
+    old_address = questions.old_address
+    if old_address and (old_account := Users(database).by_email(EmailAddress(old_address))):
+        change_action = by_this_user(Action.CHANGE_ADDRESS, "ppcfetch setup")
+        AddressChanges(database).change(old_account.user, address, change_action)
     action = by_this_user(Action.ADD_USER, "ppcfetch setup")
     click.echo(set_up_operator(database, address, password, action, demo=DEMO_EMAIL))
     if settings.database_url is None:
         (settings.data_dir / DEMO_LOGIN).unlink(missing_ok=True)
         click.echo(f"Your data is in {settings.data_dir}.")
-    stored.save(questions.answers)
+    env_file.save(questions.answers)
 
 
 def _ask_for_country(questions: Questions, engine: Engine | None) -> None:
@@ -134,21 +145,21 @@ def _ask_for_country(questions: Questions, engine: Engine | None) -> None:
     questions.ask_for_country(stored, is_final=is_final)
 
 
-def _choose_place(questions: Questions) -> None:
-    """Choose the data folder, and keep the address of the site if variables give one."""
-    known = {**questions.saved, **questions.given}
-    place = {name: value for name, value in known.items() if name in {"port", "site_url"}}
-    # A file that names a real source but no folder already keeps real ads in the default folder.
-    is_in_use = questions.saved.get("source", "").strip().lower() in REAL_SOURCES
+def _choose_data_dir(questions: Questions) -> None:
+    """Choose a writable data folder. Add it, and any port and site URL, to the answers."""
+    values = {**questions.saved, **questions.given}
+    location = {name: value for name, value in values.items() if name in {"port", "site_url"}}
+    # If the file names a real source but no folder, real ads are already in the default folder.
+    has_real_ads = questions.saved.get("source", "").strip().lower() in REAL_SOURCES
     if "data_dir" in questions.given:
-        place["data_dir"] = str(data_folder(Path(known["data_dir"])).absolute())
-    elif not (is_in_use or "data_dir" in known or "database_url" in known):
-        place["data_dir"] = str(Path.home() / _OWN_FOLDER)
-    folder = questions.settings(**place).data_dir
-    nearest = next(one for one in (folder, *folder.absolute().parents) if os.path.lexists(one))
-    if "database_url" not in known and not (os.access(nearest, os.W_OK) and nearest.is_dir()):
+        location["data_dir"] = str(data_folder(Path(values["data_dir"])).absolute())
+    elif not (has_real_ads or "data_dir" in values or "database_url" in values):
+        location["data_dir"] = str(Path.home() / _DEFAULT_FOLDER)
+    folder = questions.settings(**location).data_dir
+    nearest = next(path for path in (folder, *folder.absolute().parents) if os.path.lexists(path))
+    if "database_url" not in values and not (os.access(nearest, os.W_OK) and nearest.is_dir()):
         raise ConfigurationError(f"{PREFIX}DATA_DIR: {nearest} is no folder that you may write to")
-    questions.answers |= place
+    questions.answers |= location
 
 
 def _open_database(stack: ExitStack, settings: Settings) -> tuple[str, Engine]:
@@ -156,7 +167,7 @@ def _open_database(stack: ExitStack, settings: Settings) -> tuple[str, Engine]:
     return url, open_engine(stack, url, "ppcfetch command", size=1)
 
 
-def _with_current_schema(url: str, engine: Engine) -> Engine | None:
+def _engine_if_migrated(url: str, engine: Engine) -> Engine | None:
     """Return the engine, or None for an empty database. Raises: ConfigurationError if outdated."""
     revision = migrate.revision(url)
     if revision in migrate.revisions()[:-1]:
@@ -167,7 +178,8 @@ def _with_current_schema(url: str, engine: Engine) -> Engine | None:
     return engine if revision else None
 
 
-def _require_same_kind(engine: Engine, settings: Settings) -> None:
+def _refuse_demo_database(engine: Engine, settings: Settings) -> None:
+    """Raise ConfigurationError if real ads would be mixed with the demo's invented ones."""
     with translated(), engine.connect() as connection:
         is_demo = is_demo_in_use(connection)
     if is_demo and not find_source(settings).is_invented:
@@ -179,6 +191,7 @@ def _require_same_kind(engine: Engine, settings: Settings) -> None:
 
 
 def _has_account(engine: Engine | None, address: EmailAddress) -> bool:
+    """Return whether the account exists. Raises: NotAllowedNow if it is the demo's or disabled."""
     if address.text == DEMO_EMAIL:
         raise NotAllowedNow("That is the demo's address; please give your own.")
     account = engine and Users(engine).by_email(address)
@@ -187,9 +200,9 @@ def _has_account(engine: Engine | None, address: EmailAddress) -> bool:
     return account is not None
 
 
-def _say_what_is_next(settings: Settings) -> None:
-    start = "make run" if Path("Makefile").exists() else "ppcfetch up"
+def _print_next_steps(settings: Settings) -> None:
+    command = "make run" if Path("Makefile").exists() else "ppcfetch up"
     is_running = running.find(settings.data_dir) is not None
-    first = "stop ppcfetch with Ctrl-C, run" if is_running else "run"
-    click.echo(f"\nNext: {first} `{start}`, and sign in at {settings.links_to}")
+    instruction = "stop ppcfetch with Ctrl-C, run" if is_running else "run"
+    click.echo(f"\nNext: {instruction} `{command}`, and sign in at {settings.links_to}")
     click.echo("For a site that colleagues and clients can reach, see docs/servers.md.")

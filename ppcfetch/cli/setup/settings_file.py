@@ -1,6 +1,6 @@
-"""Change some settings in a file, and keep all other lines as they are.
+"""Update settings in a `.env` file for `ppcfetch setup`, preserving all other lines.
 
-A value is only written in a form that means the same in `.env`, on a server and to a shell.
+Values are quoted so that they mean the same in `.env`, in a server's settings file and in a shell.
 """
 
 import os
@@ -30,11 +30,11 @@ class SettingsFile:
             raise ConfigurationError(f"{self._path.parent} is not a folder that you may write to")
         self._entries = [entry._replace(name=entry.name.upper()) for entry in entries]
         lines = read_lines(path, is_of_server=is_of_server)
-        last = {line.name: line.value for line in lines if line.is_read}
-        self.values = {name: value for name, value in last.items() if value}
+        last_values = {line.name: line.value for line in lines if line.is_read}
+        self.values = {name: value for name, value in last_values.items() if value}
 
     def save(self, values: Mapping[str, str | None]) -> None:
-        """Set these settings, or remove those that are None, in one step and for the owner only."""
+        """Write the values atomically, readable only by the owner. None removes a setting."""
         lines = {
             f"{PREFIX}{name.upper()}": line_for(name, value) if value else ""
             for name, value in values.items()
@@ -47,7 +47,7 @@ class SettingsFile:
 
 
 def line_for(name: str, value: str) -> str:
-    """Return the line of a setting. Raises: ConfigurationError if no quotes can hold the value."""
+    """Return a `PPCFETCH_NAME=value` line. Raises: ConfigurationError if no quoting is safe."""
     variable = f"{PREFIX}{name.upper()}"
     if re.fullmatch(r"[\w@%+=:,./-]+", value, re.ASCII):
         return f"{variable}={value}\n"
