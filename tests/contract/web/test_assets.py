@@ -144,7 +144,7 @@ def test_a_page_about_a_person_repeats_nothing_from_its_address(site: Site) -> N
 )
 def test_the_largest_domain_page_stays_small(site: Site, part: str) -> None:
     item = "<tr data-key" if "wordings" in part else '<li class="ad"'
-    count = {"?all=ads": 60, "?all=wordings&shown=all": 60}.get(part, 8)
+    count = {"?all=ads": 60, "?all=wordings&shown=all": 60}.get(part, 9)
     store_a_full_page(site)
     page = site.signed_in().get(f"{ADDRESS}{part}")
 

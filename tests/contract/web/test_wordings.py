@@ -73,7 +73,7 @@ def test_table_cards_and_api_agree_and_name_their_basis(site):
     api = site.visitor().get(f"/api/v1{ADDRESS}").json
 
     assert "Words known for 16 of 20 ads. 4 have no preview yet." in table
-    assert re.findall(r'"×">(\d+)', table) == re.findall(r"· (\d+) ads", cards) == ["8", "8"]
+    assert re.findall(r'"×">(\d+)', table) == re.findall(r"(\d+) versions", cards) == ["8", "8"]
     assert ([one["ads"] for one in api["wordings"]], api["words_known"]) == ([8, 8], 16)
     assert table.count("read from a picture") == cards.count("read from a picture") == 1
 
