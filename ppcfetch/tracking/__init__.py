@@ -1,6 +1,6 @@
-"""What has changed in the saved ads, and who wants to know.
+"""What has changed in the saved ads, and which users want to know.
 
-`events` stores what a check finds, `phrases` adds the changes in the words of ads, and `news` reads
-both for people. People follow domains through `lists`, `watches` and `brands`, and find advertisers
-through `suggestions`.
+`events` stores the changes that a check finds, `phrases` adds the changes in ad text, and `news`
+presents both to users. Users follow domains through `lists`, `watches` and `brands`, and find
+advertisers by name through `suggestions`.
 """

@@ -1,27 +1,31 @@
-"""Which lists a person sees and which domains people want, as SQL for any statement.
+"""Shared SQL fragments: which domain lists a user may access, and which domains users follow.
 
-Arguments are SQL as well: a column or a parameter, never a value.
+The scheduler, the inbox and notifications embed these fragments, so that all apply the same rules.
+A watched domain has its ads checked regularly. It is either a *client*, for whom the user works, or
+a *rival*. A brand alert reports other advertisers who use a domain's brand.
+
+Every argument is SQL too, never a value: `person` is a user ID such as `":user"` or `"users.id"`.
 """
 
 from ppcfetch.verdicts.team import is_in_team
 
 
 def visible_to(person: str) -> str:
-    """Return a query of the lists that a person sees. Any other is like one that does not exist."""
+    """Return a query of the lists that a user may see. Treat other lists as nonexistent."""
     return f"{editable_by(person)} OR lists.shared"
 
 
 def editable_by(person: str) -> str:
-    """Return a query of the lists that a person may edit. Only editors see notes and alerts."""
+    """Return a query of the lists that a user may edit. Only editors see notes and alerts."""
     return f"""
     SELECT * FROM lists WHERE lists.user_id = {person} OR lists.for_team AND {is_in_team(person)}
     """
 
 
 def alerts_of(person: str) -> str:
-    """Return a query of the IDs of a person's brand alerts and of those attached to their lists.
+    """Return a query of the IDs of a user's brand alerts and the alerts of lists they may edit.
 
-    There is one for each brand: their own, or else the oldest.
+    Each brand gets one alert: the user's own if there is one, otherwise the oldest.
     """
     return f"""
     SELECT DISTINCT ON (domain) id FROM (
@@ -42,7 +46,7 @@ FROM list_watches
 JOIN LATERAL ({visible_to("list_watches.user_id")}) seen ON seen.id = list_watches.list_id
 JOIN list_domains USING (list_id)
 """
-"""Who watches which domain since when: once by itself, and once for each watched list it is in."""
+"""Who watches which domain since when: one row per direct watch, and per watched list's domain."""
 
 IS_ANY_FOLLOWED = "(EXISTS (SELECT FROM watches) OR EXISTS (SELECT FROM list_domains))"
 """Whether anybody watches a domain or has one in a list."""
@@ -66,9 +70,9 @@ SELECT wishes.* FROM (
     FROM brand_findings JOIN brand_alerts ON id = alert_id WHERE check_every IS NOT NULL
 ) wishes JOIN users ON users.id = wishes.user_id AND users.disabled_at IS NULL
 """
-"""Who wants which domain kept up to date: they watch it, or a list or brand alert of theirs has it
-refreshed `every` so often. A list's own schedule replaces that of its owner's watch. A disabled
-account wants nothing."""
+"""One row per reason that an enabled user has to keep a domain up to date: a watch, a list's
+schedule, a brand alert or one of its findings. `every` is the check interval, or null for a watch,
+which uses the site's interval. A list's schedule replaces its owner's watch of that list."""
 
 OWN = f"""
 SELECT user_id, domain FROM ({WATCHED}) watched WHERE NOT is_rival
@@ -80,7 +84,7 @@ UNION
 SELECT user_id, target FROM brand_findings JOIN brand_alerts ON id = alert_id
 WHERE check_every IS NOT NULL
 """
-"""Each person's own and clients' domains, and the domains that the person's brand alerts check."""
+"""Each user's own and clients' domains, and the domains that the user's brand alerts check."""
 
 PROMISED = f"""
 SELECT user_id, user_id AS payer, domain, since, CAST(NULL AS interval) AS every
@@ -98,16 +102,16 @@ WHERE refresh_every IS NOT NULL OR own.list_id IS NOT NULL
 UNION ALL
 SELECT user_id, user_id, domain, created_at, interval '1 day' FROM brand_alerts
 """
-"""Who relies on regular checks of which domain since when, and whose share pays for those checks.
-Unlike `WANTED`, it has the colleagues and subscribers of a list, also if its owner is disabled."""
+"""One row per reason that a user has to expect regular checks of a domain; `payer` is charged.
+Unlike `WANTED`, it includes a list's team and subscribers, even if the list's owner is disabled."""
 
 
-def _ways_of(person: str) -> str:
-    """Return a query of each way in which a person follows a domain, and since when.
+def _follows_sql(person: str) -> str:
+    """Return a query with one row for each way in which a user follows a domain, and since when.
 
-    They watch it, have a brand alert for it, or subscribe to a list with it. Or it is in a list
-    that they edit and that is checked automatically, at the cost of the list's owner. The rows of
-    the other lists that they edit are included with `is_followed` false.
+    The four ways are a watch, a brand alert, a subscription to a list, and being an editor of a
+    list that is checked automatically at its owner's cost. The domains of the user's other editable
+    lists are included with `is_followed` false.
     """
     return f"""
     SELECT domain, since, is_rival, true AS is_followed
@@ -130,13 +134,13 @@ def _ways_of(person: str) -> str:
 
 
 def followed_by(person: str, list_id: str = "NULL") -> str:
-    """Return a query of a list's domains, or without a list of all that a person follows.
+    """Return a query of a list's domains or, without a list, of all domains that a user follows.
 
-    The inbox, notifications, feeds, downloads and the API all tell the news of these domains. Each
-    comes once, with the time `since` which it belongs there.
+    The inbox, notifications, feeds, downloads and the API all report news about these domains. Each
+    domain appears once; `since` is when it was added or first followed.
     """
     return f"""
-    SELECT domain, min(coalesce(since, '-infinity')) AS since FROM ({_ways_of(person)}) ways
+    SELECT domain, min(coalesce(since, '-infinity')) AS since FROM ({_follows_sql(person)}) ways
     WHERE {list_id} IS NULL AND is_followed GROUP BY domain
     UNION ALL
     SELECT domain, coalesce(added_at, '-infinity')
@@ -146,29 +150,29 @@ def followed_by(person: str, list_id: str = "NULL") -> str:
 
 
 def in_inbox_of(person: str) -> str:
-    """Return a query of the domains that a person follows or has in a list that they edit.
+    """Return a query of the domains that a user follows or has in an editable list.
 
-    `is_client` is false if a domain is a rival wherever it appears: then its advertisers are not
-    to decide.
+    `is_client` is false if the domain is a rival wherever it appears. The user is then not asked to
+    review its advertisers.
     """
     return f"""
     SELECT domain, bool_or(is_followed) AS is_followed, NOT bool_and(is_rival) AS is_client
-    FROM ({_ways_of(person)}) ways GROUP BY domain
+    FROM ({_follows_sql(person)}) ways GROUP BY domain
     """
 
 
 def clients_of(person: str) -> str:
-    """Return a query of the clients among `in_inbox_of`. A domain may come more than once."""
-    return f"SELECT domain FROM ({_ways_of(person)}) ways WHERE NOT is_rival"
+    """Return a query of the clients among `in_inbox_of`. A domain may appear more than once."""
+    return f"SELECT domain FROM ({_follows_sql(person)}) ways WHERE NOT is_rival"
 
 
 def rivals_of(person: str) -> str:
-    """Return a query of the domains that are a rival in any of a person's lists or watches."""
-    return f"SELECT domain FROM ({_ways_of(person)}) ways WHERE is_rival"
+    """Return a query of the domains that are a rival in any of a user's lists or watches."""
+    return f"SELECT domain FROM ({_follows_sql(person)}) ways WHERE is_rival"
 
 
 def listed_for(person: str) -> str:
-    """Return a query of the domains in each list that a person sees. Its rows can be locked."""
+    """Return a query of the domains in each list that a user sees. Its rows can be locked."""
     return f"""
     SELECT list_id, domain, is_rival
     FROM ({visible_to(person)}) seen JOIN list_domains ON list_id = seen.id
@@ -176,14 +180,14 @@ def listed_for(person: str) -> str:
 
 
 def entry_of(list_id: str, domain: str) -> str:
-    """Return the row of a domain in a list, whoever may see that list."""
+    """Return a query of a domain's entry in a list, without any permission check."""
     return f"""
 SELECT list_id, added_at FROM list_domains WHERE list_id = {list_id} AND domain = {domain}
 """
 
 
 def is_wanted(domain: str) -> str:
-    """Return the condition that anybody wants a domain."""
+    """Return the condition that at least one user wants a domain kept up to date."""
     return f"EXISTS (SELECT FROM ({WANTED}) wanted_by WHERE wanted_by.domain = {domain})"
 
 
@@ -196,7 +200,7 @@ def is_in_a_list(domain: str) -> str:
 
 
 def is_kept(domain: str) -> str:
-    """Return the condition that a domain is in any list, watchlist or alert, wanted or not."""
+    """Return the condition that a domain is in any list, watch or alert, even if not `WANTED`."""
     return f"""(
         EXISTS (SELECT FROM watches WHERE watches.domain = {domain})
         OR EXISTS (SELECT FROM list_domains WHERE list_domains.domain = {domain})

@@ -1,7 +1,10 @@
-"""The API for programs: the same facts and rules as the pages, as JSON. Start at `operations`.
+"""The routes of the JSON API, which serves the same data under the same rules as the web pages.
 
-Requests are authorised by API keys only; cookies do not count. So forms of other sites can do
-nothing here, and no token is needed against them.
+Each `Operation` names a view, its path, its response model and, as `question`, its request model.
+Both the Flask routes and the OpenAPI document are generated from this table. A *check* is one
+update of a domain's or advertiser's ads from Google's ad archive.
+
+Only API keys authorise requests. Cookies are ignored, so no CSRF token is needed.
 """
 
 from http import HTTPStatus
@@ -108,11 +111,13 @@ OPERATIONS = (
 )
 
 blueprint = Blueprint("api", __name__, url_prefix=API.rstrip("/"))
-for _one in OPERATIONS:
-    blueprint.add_url_rule(_one.rule, _one.name, _one.as_view(), methods=[_one.method])
+for _operation in OPERATIONS:
+    blueprint.add_url_rule(
+        _operation.rule, _operation.name, _operation.as_view(), methods=[_operation.method]
+    )
 
 
 @blueprint.get("/openapi.json")
 def openapi() -> Response:
-    """Return the documentation for programs."""
+    """Serve the OpenAPI document."""
     return Response(document_of(OPERATIONS, site().prefix), mimetype="application/json")

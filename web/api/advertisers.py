@@ -1,4 +1,4 @@
-"""Checks of advertisers in the API. They work like those of domains."""
+"""API views for an advertiser's ads and checks (updates of its ads). `domains` has the logic."""
 
 from ppcfetch.domains.targets import parse_advertiser
 from web.api.answers import Ads, Check, Checks

@@ -1,4 +1,8 @@
-"""What the API answers, by the names of the export: times are in UTC, days in Pacific time."""
+"""The API's shared response models, and the functions that build them from stored records.
+
+Docstrings and field descriptions of the models are published in the OpenAPI document. Field names
+match the export's columns. Times are in UTC; days are in Pacific time, as in Google's ad archive.
+"""
 
 from collections.abc import Sequence
 from datetime import date, datetime
@@ -26,7 +30,7 @@ from web.http.visitor import current_user, may_browse, services
 
 
 class Answer(BaseModel):
-    """Any answer, or a part of one."""
+    """The base class of response bodies and their nested objects."""
 
     model_config = ConfigDict(frozen=True)
 
@@ -59,7 +63,7 @@ IsVerified = Annotated[
 
 
 class DomainAdvertiser(Answer):
-    """Somebody who pays for ads to a domain."""
+    """An advertiser that pays for ads to a domain."""
 
     advertiser_id: str
     advertiser: str | None
@@ -80,7 +84,7 @@ class DomainAdvertiser(Answer):
 
 
 class Wording(Answer):
-    """Active ads that say the same."""
+    """A text that active ads have in common."""
 
     headline: str | None
     description: str | None
@@ -93,7 +97,7 @@ class Wording(Answer):
 
 
 class Domain(Answer):
-    """What is known about a domain."""
+    """A domain's ad counts, advertisers and most frequent ad texts."""
 
     domain: str
     checked_at: datetime | None = Field(description="end of the last complete check")
@@ -153,7 +157,7 @@ class Ad(Answer):
 
 
 class Coverage(Answer):
-    """How many ads the filters leave, and for how many they are known."""
+    """How many ads match the filters, and how many have the data that the filters need."""
 
     matching: int = Field(description="ads on all pages together")
     ads: int = Field(description="ads that match in everything but `platform`")
@@ -182,7 +186,7 @@ class Ads(Answer):
 
 
 class CheckState(StrEnum):
-    """How a check is doing. All but `active` are final, until somebody requests another one."""
+    """The state of a check. All but `active` are final, until the check is requested again."""
 
     ACTIVE = FetchState.ACTIVE.value
     ASKING = "asking"
@@ -194,7 +198,7 @@ class CheckState(StrEnum):
 
 
 class Check(Answer):
-    """One check of a domain or an advertiser."""
+    """One check: an update of a domain's or an advertiser's ads from the archive."""
 
     id: int
     domain: str = Field(description="or the advertiser's ID")
@@ -229,7 +233,7 @@ class Checks(Answer):
 
 
 class AdvertiserDomain(Answer):
-    """A domain that an advertiser pays for."""
+    """A domain that an advertiser's ads lead to."""
 
     domain: str
     active: Active
@@ -241,7 +245,7 @@ class AdvertiserDomain(Answer):
 
 
 class NamedDomain(Answer):
-    """A domain that ads name themselves."""
+    """A domain that appears in the content of an advertiser's ads."""
 
     domain: str
     active: Active
@@ -250,7 +254,7 @@ class NamedDomain(Answer):
 
 
 class AllAds(Answer):
-    """What checks of an advertiser as a whole have found."""
+    """The totals from checks of the advertiser itself, whichever domains its ads lead to."""
 
     checked_at: datetime | None = Field(description="end of the last complete check")
     is_partial: _IsPartial = False
@@ -299,7 +303,7 @@ class FoundAdvertiser(Answer):
 
 
 class Found(Answer):
-    """What a search finds."""
+    """The domains, advertisers and ads that match a search."""
 
     domains: list[FoundDomain]
     advertisers: list[FoundAdvertiser]
@@ -309,7 +313,7 @@ class Found(Answer):
 
 
 class LookedUp(Answer):
-    """One of many domains. Everything is null if it was never checked."""
+    """One domain of a bulk look-up. Its figures are null if it was never checked."""
 
     given: str
     domain: str | None
@@ -329,7 +333,7 @@ class LookedUp(Answer):
 
 
 class LookedUpDomains(Answer):
-    """Many domains, in the order in which they were given."""
+    """The domains of a bulk look-up, in the order in which they were given."""
 
     domains: list[LookedUp]
 
@@ -340,8 +344,8 @@ def with_details(found: Sequence[StoredAd]) -> list[Ad]:
     details = read(read_ad_details, ads)
     profiles = read(read_profiles, {ad.advertiser_id for ad in ads})
     return [
-        ad_of(one, details.get(one.ad.creative_id), profiles.get(one.ad.advertiser_id))
-        for one in found
+        ad_of(stored, details.get(stored.ad.creative_id), profiles.get(stored.ad.advertiser_id))
+        for stored in found
     ]
 
 
@@ -416,7 +420,7 @@ def check_of(
     is_political: bool = False,
     rest: Price | None = None,
 ) -> Check:
-    """Return a check as the API shows it, with the price of its `rest` if it is asking."""
+    """Return a check as the API shows it. `rest` is the cost to finish one that `is_asking`."""
     rest = (rest or price_check(Size(fetch.asked_at), WalkScope(), fetch)) if is_asking else None
     return Check(
         id=fetch.id,
@@ -437,10 +441,10 @@ def check_of(
 
 
 def numbers_of(figures: Figures) -> dict[str, int]:
-    """Return the three numbers by their names."""
+    """Return the counts of active, new and gone-quiet ads under their API field names."""
     return {"active": figures.active, "new": figures.new, "gone_quiet": figures.quiet}
 
 
 def day_of(when: datetime | None) -> date | None:
-    """Return the archive's day of a moment."""
+    """Convert a time to its date in Pacific time, which the archive uses."""
     return when and archive_day(when)

@@ -1,4 +1,4 @@
-"""A person's brand alerts and their findings in the API."""
+"""The API view for a brand alert's findings: advertisers and domains that use a user's brand."""
 
 from datetime import datetime
 
@@ -15,7 +15,7 @@ from web.http.visitor import require_user, services
 
 
 class FindingFilter(Question):
-    """Which findings are wanted."""
+    """The filter and page number for a list of findings."""
 
     review: Review = Field(
         default=Review.UNKNOWN, description="`unknown`, `other`, `own`, `partner` or `unrelated`"
@@ -70,19 +70,21 @@ def list_findings(domain: str, question: FindingFilter) -> BrandFindings:
         words=list(alert.words),
         total=alert.counts[question.review],
         is_full=alert.is_full,
-        findings=list(map(_finding, read(read_findings, alert.id, question.review, question.page))),
+        findings=list(
+            map(_serialise_finding, read(read_findings, alert.id, question.review, question.page))
+        ),
     )
 
 
-def _finding(found: Finding) -> BrandFinding:
+def _serialise_finding(finding: Finding) -> BrandFinding:
     return BrandFinding(
-        advertiser_id=found.target.advertiser_id,
-        domain=None if found.target.advertiser_id else found.target.name,
-        name=found.name,
-        word_in_name=found.named,
-        ads=found.ads,
-        quotes=[BrandQuote.model_validate(one, from_attributes=True) for one in found.quotes],
-        found_at=found.found_at,
-        checked_at=found.checked_at,
-        account=found.account.verdict,
+        advertiser_id=finding.target.advertiser_id,
+        domain=None if finding.target.advertiser_id else finding.target.name,
+        name=finding.name,
+        word_in_name=finding.named,
+        ads=finding.ads,
+        quotes=[BrandQuote.model_validate(quote, from_attributes=True) for quote in finding.quotes],
+        found_at=finding.found_at,
+        checked_at=finding.checked_at,
+        account=finding.account.verdict,
     )

@@ -1,4 +1,9 @@
-"""Domains in the API: the same facts and rules as on their pages."""
+"""API views for a domain's summary, ads and checks. `advertisers` reuses the helpers.
+
+A *check* (a `Fetch` in the code) is one update of a domain's ads from Google's ad archive. A large
+check stops in the state `asking` until the user agrees to read the remaining ads. `question` is a
+view's validated query string or body. View docstrings are published in the OpenAPI document.
+"""
 
 from contextlib import suppress
 from dataclasses import replace
@@ -56,7 +61,9 @@ def get_domain(domain: str) -> Domain:
         raise NotFound(f"nobody has looked up {page.domain} yet; request a check of it")
     latest = page.latest
     is_active = latest is not None and latest.state is FetchState.ACTIVE
-    said = sorted(by_wording(page.choice.outlines), key=lambda ads: -sum(len(ad.ids) for ad in ads))
+    groups = sorted(
+        by_wording(page.choice.outlines), key=lambda ads: -sum(len(ad.ids) for ad in ads)
+    )
     return Domain(
         **numbers_of(sum(page.figures.values(), Figures())),
         domain=page.domain.name,
@@ -66,7 +73,7 @@ def get_domain(domain: str) -> Domain:
         ads=page.ads,
         running_ads=page.running_ads,
         advertisers=[advertiser_of(payer) for payer in page.payers],
-        wordings=[wording_of(same) for same in with_faces(page, said[:WORDINGS])],
+        wordings=[wording_of(group) for group in with_faces(page, groups[:WORDINGS])],
         only_country=site().only_country,
         is_partial=bool(services().catalogue.read(read_partly_read, [page.domain])),
         words_known=page.choice.with_words,
@@ -86,9 +93,9 @@ def ads_of(target: DomainName, question: AdFilter) -> Ads:
     """Return a page of the ads of a domain or advertiser. Raises: NotFound, InvalidQuestion."""
     try:
         period = Period(question.first_day, question.last_day)
-    except InvalidFilter as invalid:
-        raise InvalidQuestion(WrongValue(name="to", problem=str(invalid))) from None
-    asked = DomainQuery(
+    except InvalidFilter as error:
+        raise InvalidQuestion(WrongValue(name="to", problem=str(error))) from None
+    filters = DomainQuery(
         domain=target,
         shown=question.shown,
         format=question.format,
@@ -97,31 +104,31 @@ def ads_of(target: DomainName, question: AdFilter) -> Ads:
         platform=question.platform,
     )
     sort = question.sort if "sort" in question.model_fields_set else None
-    query = replace(list_query(asked, sort), after=question.after)
+    query = replace(list_query(filters, sort), after=question.after)
     if sort not in {None, query.sort}:
         problem = f"{question.shown} ads are listed by {query.sort}"
         raise InvalidQuestion(WrongValue(name="sort", problem=problem))
     if question.after and read_page_token(question.after, query.sort) is None:
         raise InvalidQuestion(WrongValue(name="after", problem="not from a page in this order"))
-    services().catalogue.progress(target)  # an unknown one is not found
-    found = services().catalogue.ads(query, question.limit)
+    services().catalogue.progress(target)  # Raises NotFound for an unknown target.
+    page = services().catalogue.ads(query, question.limit)
     return Ads(
-        ads=with_details(found.ads),
-        next=found.older,
+        ads=with_details(page.ads),
+        next=page.older,
         is_partial=bool(services().catalogue.read(read_partly_read, [target])),
-        coverage=_coverage(asked) if period or asked.platform else None,
+        coverage=_read_coverage(filters) if period or filters.platform else None,
     )
 
 
-def _coverage(asked: DomainQuery) -> Coverage:
-    found = services().catalogue.coverage(asked)
+def _read_coverage(filters: DomainQuery) -> Coverage:
+    coverage = services().catalogue.coverage(filters)
     return Coverage(
-        matching=found.matching,
-        ads=found.ads,
-        platform_known=found.known,
-        undated=found.undated,
-        is_cut=found.is_cut,
-        platform_looked_up_at=found.absences[0].looked_up_at if found.absences else None,
+        matching=coverage.matching,
+        ads=coverage.ads,
+        platform_known=coverage.known,
+        undated=coverage.undated,
+        is_cut=coverage.is_cut,
+        platform_looked_up_at=coverage.absences[0].looked_up_at if coverage.absences else None,
     )
 
 
@@ -136,19 +143,19 @@ def get_check(domain: str, check: str) -> Check:
 
 
 def one_check(name: DomainName, check: str) -> Check:
-    """Return a check of a domain or advertiser by its number. Raises: NotFound."""
-    number = int(check) if check.isascii() and check.isdigit() else 0
+    """Return a check of a domain or advertiser by its ID. Raises: NotFound."""
+    check_id = int(check) if check.isascii() and check.isdigit() else 0
     with suppress(NotFound):
-        found = services().catalogue.fetch(min(number, MAX_ID))
-        if found.domain == name:
-            return _current(found)
+        fetch = services().catalogue.fetch(min(check_id, MAX_ID))
+        if fetch.domain == name:
+            return _check_with_status(fetch)
     raise NotFound(f"there is no check {check} of {name}")
 
 
 def request_check(domain: str) -> Reply:
     """Request a check of a domain, or join the one that is running.
 
-    `Location` is where to ask how it is doing. If the domain is up to date, the last check is
+    Poll the URL in `Location` for its progress. If the domain is up to date, the last check is
     returned with status 200. Needs an API key that may request checks.
     """
     return start_check(DomainName.parse(domain))
@@ -158,12 +165,12 @@ def start_check(name: DomainName) -> Reply:
     """Request a check of a domain or advertiser for the owner of the API key."""
     user = require_requests()
     try:
-        return _reply(request_as_person(name, user), HTTPStatus.ACCEPTED)
+        return _check_response(request_as_person(name, user), HTTPStatus.ACCEPTED)
     except AlreadyFresh:
         complete = services().catalogue.progress(name).complete
         if complete is None:
             raise
-        return _reply(complete, HTTPStatus.OK)
+        return _check_response(complete, HTTPStatus.OK)
 
 
 def read_all(domain: str, check: str) -> Check:
@@ -175,7 +182,7 @@ def read_all(domain: str, check: str) -> Check:
 
 
 def confirm_check(name: DomainName, check: str) -> Check:
-    """Let a check of a domain or advertiser read the rest. Raises: NotFound."""
+    """Give consent for a check that is `asking` to read the remaining ads. Raises: NotFound."""
     user = require_requests()
     if one_check(name, check).state is CheckState.ASKING:
         with suppress(AlreadyFresh):
@@ -190,18 +197,18 @@ def look_up(question: ManyDomains) -> LookedUpDomains:
     for given in question.domains:
         try:
             names[given] = DomainName.parse(given)
-        except InvalidDomain as invalid:
-            problems[given] = str(invalid)
-    wanted = list(dict.fromkeys(names.values()))
+        except InvalidDomain as error:
+            problems[given] = str(error)
+    domains = list(dict.fromkeys(names.values()))
     rows = {
         row.domain: row
-        for start in range(0, len(wanted), BATCH)
-        for row in services().catalogue.read(read_rows, wanted[start : start + BATCH])
+        for start in range(0, len(domains), BATCH)
+        for row in services().catalogue.read(read_rows, domains[start : start + BATCH])
     }
-    partial = {found.target for found in services().catalogue.read(read_partly_read, wanted)}
+    partial = {entry.target for entry in services().catalogue.read(read_partly_read, domains)}
     return LookedUpDomains(
         domains=[
-            _row(given, rows[names[given].name], is_partial=names[given] in partial)
+            _serialise_row(given, rows[names[given].name], is_partial=names[given] in partial)
             if given in names
             else LookedUp(given=given, domain=None, problem=problems[given])
             for given in question.domains
@@ -211,42 +218,43 @@ def look_up(question: ManyDomains) -> LookedUpDomains:
 
 def latest_checks(domain: DomainName) -> list[Check]:
     """Return the latest checks, newest first. Raises: NotFound."""
-    page = services().catalogue.progress(domain)
-    is_asking = page.waiting.needs_consent(page.now)
+    progress = services().catalogue.progress(domain)
+    is_asking = progress.waiting.needs_consent(progress.now)
     read = services().catalogue.read
-    rest = read(read_price, domain.name, site().reach, page.latest) if is_asking else None
+    cost_left = read(read_price, domain.name, site().reach, progress.latest) if is_asking else None
     return [
         check_of(
             fetch,
-            is_asking=is_asking and fetch is page.latest,
-            is_unknown=page.is_unknown_advertiser and fetch.state is FetchState.DONE,
-            is_political=page.is_political,
-            rest=rest,
+            is_asking=is_asking and fetch is progress.latest,
+            is_unknown=progress.is_unknown_advertiser and fetch.state is FetchState.DONE,
+            is_political=progress.is_political,
+            rest=cost_left,
         )
-        for fetch in page.fetches
+        for fetch in progress.fetches
     ]
 
 
-def _current(fetch: Fetch) -> Check:
-    """Return a check with what only the state of its target tells."""
+def _check_with_status(fetch: Fetch) -> Check:
+    """Serialise a check, with the fields that depend on its domain's or advertiser's status."""
     may_differ = fetch.needs_consent or fetch.domain.advertiser_id
     latest = latest_checks(fetch.domain) if may_differ else ()
-    return next((one for one in latest if one.id == fetch.id), check_of(fetch))
+    return next((check for check in latest if check.id == fetch.id), check_of(fetch))
 
 
-def _reply(fetch: Fetch, status: int) -> Reply:
-    address = url_for("api.get_check", domain=fetch.domain.name, check=fetch.id)
+def _check_response(fetch: Fetch, status: int) -> Reply:
+    """Build the response to a check request, with the URL to poll in `Location`."""
+    url = url_for("api.get_check", domain=fetch.domain.name, check=fetch.id)
     if advertiser := fetch.domain.advertiser_id:
-        address = url_for("api.get_advertiser_check", advertiser=advertiser, check=fetch.id)
+        url = url_for("api.get_advertiser_check", advertiser=advertiser, check=fetch.id)
     has_begun = fetch.pages or fetch.needs_consent
     return Reply(
-        _current(fetch) if status == HTTPStatus.OK or has_begun else check_of(fetch),
+        _check_with_status(fetch) if status == HTTPStatus.OK or has_begun else check_of(fetch),
         status,
-        {"Location": address},
+        {"Location": url},
     )
 
 
-def _row(given: str, row: DomainRow, *, is_partial: bool) -> LookedUp:
+def _serialise_row(given: str, row: DomainRow, *, is_partial: bool) -> LookedUp:
     return LookedUp(
         given=given,
         is_partial=is_partial,

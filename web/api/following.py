@@ -1,4 +1,9 @@
-"""A person's lists in the API."""
+"""API views and models for reading and creating a user's lists of domains.
+
+A list holds *clients*, for whom the user works, and their *rivals*. A *check* updates a domain's
+ads from Google's ad archive. `Question` models are requests and `Answer` models are responses; the
+docstrings of models and views are published in the OpenAPI document.
+"""
 
 from collections.abc import Sequence
 from datetime import date, datetime
@@ -24,7 +29,7 @@ MAX_DIGITS = 18
 
 
 class KeptDomains(Answer):
-    """A list of domains."""
+    """The summary of a saved list of domains."""
 
     id: int
     name: str
@@ -43,7 +48,7 @@ class Lists(Answer):
 
 
 class ListRow(Answer):
-    """A domain in a list. Numbers are null until it has been read completely."""
+    """A domain in a list. Its counts are null until its first complete check."""
 
     domain: str
     state: Standing
@@ -98,16 +103,18 @@ class NewList(Question):
 def list_lists() -> Lists:
     """List your lists, and those that others share."""
     user_id = require_user().id
-    return Lists(lists=[_kept(one, user_id) for one in services().lists.visible_to(user_id)])
+    return Lists(
+        lists=[_summarise_list(entry, user_id) for entry in services().lists.visible_to(user_id)]
+    )
 
 
 def get_list(list_id: str) -> ListRows:
     """Return a list with who pays for ads to each of its domains."""
-    return _with_rows(parse_list_id(list_id))
+    return _read_list_with_rows(parse_list_id(list_id))
 
 
 def parse_list_id(list_id: str) -> int:
-    """Return the ID in an address. Raises: NotFound."""
+    """Parse the list ID in a URL path. Raises: NotFound."""
     if not (list_id.isascii() and list_id.isdigit() and len(list_id) <= MAX_DIGITS):
         raise NotFound(f"there is no list {list_id}")
     return int(list_id)
@@ -116,42 +123,42 @@ def parse_list_id(list_id: str) -> int:
 def create_list(question: NewList) -> Reply:
     """Create a list, and request checks of its outdated domains.
 
-    If one of them is not a domain, nothing is created. Needs an API key that may request checks.
+    If any domain name is invalid, nothing is created. Needs an API key that may request checks.
     """
-    user, domains = require_requests(), _domains(question.domains)
+    user, domains = require_requests(), _parse_domains(question.domains)
     if question.read_all and not question.watch:
         raise InvalidQuestion(WrongValue(name="read_all", problem="needs `watch`"))
     clients = set(domains)
-    rivals = [one for one in _domains(question.rivals, "rivals") if one not in clients]
-    created, refusal = requests().create_list(question.name, domains, user.id, rivals)
+    rivals = [rival for rival in _parse_domains(question.rivals, "rivals") if rival not in clients]
+    list_id, warning = requests().create_list(question.name, domains, user.id, rivals)
     if question.watch:
-        services().lists.watch(created, user.id)
+        services().lists.watch(list_id, user.id)
     if question.read_all:
         services().watches.agree(user.id, dict.fromkeys([*domains, *rivals]))
-    place = url_for("api.get_list", list_id=created)
-    return Reply(_with_rows(created, refusal), HTTPStatus.CREATED, {"Location": place})
+    url = url_for("api.get_list", list_id=list_id)
+    return Reply(_read_list_with_rows(list_id, warning), HTTPStatus.CREATED, {"Location": url})
 
 
-def _domains(given: Sequence[str], field: str = "domains") -> Sequence[DomainName]:
-    """Return each domain once. Raises: InvalidQuestion, which names what is none."""
-    found: dict[DomainName, None] = {}
+def _parse_domains(texts: Sequence[str], field: str = "domains") -> Sequence[DomainName]:
+    """Parse and deduplicate domains. Raises: InvalidQuestion, which lists the invalid entries."""
+    domains: dict[DomainName, None] = {}
     problems: list[WrongValue] = []
-    for place, text in enumerate(given):
+    for index, text in enumerate(texts):
         try:
-            found[DomainName.parse(text)] = None
-        except InvalidDomain as invalid:
-            problems.append(WrongValue(name=f"{field}.{place}", problem=str(invalid)))
+            domains[DomainName.parse(text)] = None
+        except InvalidDomain as error:
+            problems.append(WrongValue(name=f"{field}.{index}", problem=str(error)))
     if problems:
         raise InvalidQuestion(*problems)
-    return list(found)
+    return list(domains)
 
 
-def _with_rows(list_id: int, refusal: str = "") -> ListRows:
+def _read_list_with_rows(list_id: int, warning: str = "") -> ListRows:
     user_id, read = require_user().id, services().catalogue.read
-    kept = services().lists.get(list_id, user_id)
+    domain_list = services().lists.get(list_id, user_id)
     return ListRows(
-        **_kept(kept, user_id).model_dump(),
-        warning=refusal or None,
+        **_summarise_list(domain_list, user_id).model_dump(),
+        warning=warning or None,
         rows=[
             ListRow(
                 domain=row.domain.name,
@@ -178,14 +185,14 @@ def _with_rows(list_id: int, refusal: str = "") -> ListRows:
     )
 
 
-def _kept(kept: KeptList, user_id: int) -> KeptDomains:
+def _summarise_list(domain_list: KeptList, user_id: int) -> KeptDomains:
     return KeptDomains(
-        id=kept.id,
-        name=kept.name,
-        domains=kept.domains,
-        running=kept.running,
-        is_own=kept.user_id == user_id,
-        is_shared=kept.shared,
-        is_watched=kept.watched,
-        is_for_team=kept.for_team,
+        id=domain_list.id,
+        name=domain_list.name,
+        domains=domain_list.domains,
+        running=domain_list.running,
+        is_own=domain_list.user_id == user_id,
+        is_shared=domain_list.shared,
+        is_watched=domain_list.watched,
+        is_for_team=domain_list.for_team,
     )

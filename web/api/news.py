@@ -1,4 +1,9 @@
-"""What is new on the domains that a person watches, in the API."""
+"""The API view and models for news: changes in the ads of the domains that a user follows.
+
+Each event, such as a launch of ads or a price cut, has a serial number, its *position*. A client
+polls by passing the last response's `position` as `after`. `Question` models are requests and
+`Answer` models are responses; their docstrings are published in the OpenAPI document.
+"""
 
 import re
 from datetime import date, datetime
@@ -23,11 +28,11 @@ from web.api.questions import Question
 from web.http.visitor import require_user, services
 from web.inbox.summary import sentences_of
 
-_LARGEST = 10**18
+_INTEGER_LIMIT = 10**18
 
 
 class Since(Question):
-    """Which news is wanted."""
+    """The range, list and page of news to return."""
 
     since: date | None = Field(
         default=None,
@@ -36,18 +41,23 @@ class Since(Question):
     after: int | None = Field(
         default=None,
         ge=0,
-        lt=_LARGEST,
+        lt=_INTEGER_LIMIT,
         description="`position` of an earlier response: only what is new since then",
     )
-    until: int | None = Field(default=None, ge=0, lt=_LARGEST, description="the last position")
-    list: int | None = Field(
-        default=None, ge=1, lt=_LARGEST, description="ID of a list, in place of all you follow"
+    until: int | None = Field(
+        default=None, ge=0, lt=_INTEGER_LIMIT, description="the last position"
     )
-    page: int = Field(default=1, ge=1, lt=_LARGEST, description="of `events`")
+    list: int | None = Field(
+        default=None,
+        ge=1,
+        lt=_INTEGER_LIMIT,
+        description="ID of a list, in place of all you follow",
+    )
+    page: int = Field(default=1, ge=1, lt=_INTEGER_LIMIT, description="of `events`")
 
     @field_validator("since", mode="before")
     @classmethod
-    def _is_no_number(cls, value: object) -> object:
+    def _reject_bare_number(cls, value: object) -> object:
         """Refuse a number such as 0, which would be read as a day in 1970."""
         if isinstance(value, str) and not re.match(r"\d{4}-\d\d-\d\d|\d{10}", value):
             raise ValueError("must be a day such as 2026-01-31")
@@ -55,7 +65,7 @@ class Since(Question):
 
 
 class News(Answer):
-    """What is new on a domain, or of an advertiser."""
+    """A summary of the news about one domain or advertiser."""
 
     domain: str = Field(description="or the advertiser's ID")
     advertiser_id: str | None = Field(default=None, description="null for a domain")
@@ -121,51 +131,56 @@ def get_news(question: Since) -> WatchedNews:
     """Return what is new on the domains that you follow, the most important first."""
     user_id, read = require_user().id, services().catalogue.read
     if question.list:
-        services().lists.get(question.list, user_id)  # raises if the person does not see it
+        services().lists.get(question.list, user_id)  # Raises if the user may not see the list.
     since = read(read_since, question.since)
-    selection = Selection(_span(question, since), question.list, question.page)
-    found = read(read_news_page, user_id, selection, since, also_since=question.since)
+    selection = Selection(_event_span(question, since), question.list, question.page)
+    news_page = read(read_news_page, user_id, selection, since, also_since=question.since)
     return WatchedNews(
-        since=found.since,
-        watched=found.watched,
+        since=news_page.since,
+        watched=news_page.watched,
         domains=[
             News(
-                domain=one.status.domain.name,
-                advertiser_id=one.status.domain.advertiser_id,
-                new=one.status.new,
-                gone_quiet=one.status.quiet,
-                running_ads=one.status.running_ads,
-                active=one.status.active,
-                checked_at=one.status.checked_at,
-                sentences=list(sentences_of(one, found.now)),
-                tracked_since=one.began,
+                domain=entry.status.domain.name,
+                advertiser_id=entry.status.domain.advertiser_id,
+                new=entry.status.new,
+                gone_quiet=entry.status.quiet,
+                running_ads=entry.status.running_ads,
+                active=entry.status.active,
+                checked_at=entry.status.checked_at,
+                sentences=list(sentences_of(entry, news_page.now)),
+                tracked_since=entry.began,
             )
-            for one in found.domains
-            if one.events or one.status.failing_since
+            for entry in news_page.domains
+            if entry.events or entry.status.failing_since
         ],
-        position=found.position,
-        events=list(map(_event, found.events)),
-        event_count=found.count,
-        next=_next(question, found),
+        position=news_page.position,
+        events=list(map(_serialise_event, news_page.events)),
+        event_count=news_page.count,
+        next=_next_page_url(question, news_page),
     )
 
 
-def _span(question: Since, since: datetime) -> Span:
+def _event_span(question: Since, since: datetime) -> Span:
+    """Return the range of events to read. `after` overrides the default start of a week ago."""
     if question.after is not None and question.since is None:
         return Span(after=question.after, until=question.until)
     return Span(after=question.after, until=question.until, known_after=since)
 
 
-def _next(question: Since, found: NewsPage) -> str | None:
-    """Return the address of the next page, which ends at the same position."""
-    if not found.has_more:
+def _next_page_url(question: Since, news_page: NewsPage) -> str | None:
+    """Return the next page's URL, if any. `until` is pinned so that new events shift no pages."""
+    if not news_page.has_more:
         return None
-    asked: dict[str, Any] = {**request.args, "until": found.position, "page": question.page + 1}
-    return url_for("api.get_news", **asked)
+    arguments: dict[str, Any] = {
+        **request.args,
+        "until": news_page.position,
+        "page": question.page + 1,
+    }
+    return url_for("api.get_news", **arguments)
 
 
-def _event(event: Event) -> NewsEvent:
-    line = describe(event)
+def _serialise_event(event: Event) -> NewsEvent:
+    event_text = describe(event)
     return NewsEvent(
         id=event.id or None,
         kind=event.kind,
@@ -176,9 +191,9 @@ def _event(event: Event) -> NewsEvent:
         account=event.verdict,
         ads=event.ads,
         creative_ids=list(event.creative_ids),
-        is_warning=line.is_warning,
+        is_warning=event_text.is_warning,
         is_doubted=event.is_doubted,
-        sentence=str(line),
+        sentence=str(event_text),
         move=event.move.kind if event.move else None,
         **(act_data(event, event.act) if event.act else {}),
         paid_by=event.advertiser_id if is_of_others(event) else None,

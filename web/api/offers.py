@@ -1,4 +1,4 @@
-"""The offers of a list in the API."""
+"""The API view for offers, such as "20% off", in the ads of a list's domains."""
 
 from datetime import date
 
@@ -76,11 +76,11 @@ class Offers(Answer):
 def list_offers(list_id: str, question: OfferPeriod) -> Offers:
     """Return the offers that the domains of a list ran in a period."""
     user, period = require_user(), period_of(question.first_day, question.last_day)
-    kept = services().lists.get(parse_list_id(list_id), user.id)
-    listed = services().catalogue.read(read_list_offers, kept.id, period, user.id)
+    domain_list = services().lists.get(parse_list_id(list_id), user.id)
+    offers = services().catalogue.read(read_list_offers, domain_list.id, period, user.id)
     return Offers(
         first_day=period.first,
         last_day=period.last,
-        offers=list(map(ListOffer.model_validate, rows_of(listed))),
-        warning=describe_left_out(listed) or None,
+        offers=list(map(ListOffer.model_validate, rows_of(offers))),
+        warning=describe_left_out(offers) or None,
     )

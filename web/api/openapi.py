@@ -1,4 +1,7 @@
-"""The documentation of the API as OpenAPI 3.1, made from the table of operations."""
+"""Generate the API's OpenAPI 3.1 document from the route table, `web.api.OPERATIONS`.
+
+An operation's `question` is its Pydantic request model, and its `answer` is its response model.
+"""
 
 import json
 import re
@@ -36,11 +39,13 @@ PROBLEMS = {
 
 @cache
 def document_of(operations: Sequence[Operation], prefix: str = "") -> str:
-    """Return the documentation as JSON, for a site that may be served under a path."""
-    schemas, components = _schemas(operations)
+    """Return the OpenAPI document as JSON. `prefix` is the path under which the site is served."""
+    schemas, components = _build_schemas(operations)
     paths: dict[str, dict[str, Any]] = {}
-    for one in operations:
-        paths.setdefault(one.path, {})[one.method.lower()] = _described(one, schemas)
+    for operation in operations:
+        paths.setdefault(operation.path, {})[operation.method.lower()] = _build_operation(
+            operation, schemas
+        )
     document = {
         "openapi": "3.1.0",
         "info": {"title": "ppcfetch", "version": version("ppcfetch"), "description": DESCRIPTION},
@@ -51,70 +56,73 @@ def document_of(operations: Sequence[Operation], prefix: str = "") -> str:
             "schemas": components,
             "securitySchemes": {"key": {"type": "http", "scheme": "bearer"}},
             "responses": {
-                str(int(status)): {"description": words, "content": {TYPE: {"schema": _PROBLEM}}}
-                for status, words in PROBLEMS.items()
+                str(int(status)): {
+                    "description": text,
+                    "content": {TYPE: {"schema": _PROBLEM_SCHEMA}},
+                }
+                for status, text in PROBLEMS.items()
             },
         },
     }
     return json.dumps(document)
 
 
-_PROBLEM = {"$ref": REFERENCE.format(model=Problem.__name__)}
+_PROBLEM_SCHEMA = {"$ref": REFERENCE.format(model=Problem.__name__)}
 
 
-def _schemas(
+def _build_schemas(
     operations: Iterable[Operation],
 ) -> tuple[Mapping[Any, Any], Mapping[str, Any]]:
-    """Return the schema of each model, and those that they refer to."""
-    answers: list[type[BaseModel]] = [Problem, *dict.fromkeys(one.answer for one in operations)]
-    questions = dict.fromkeys(one.question for one in operations if one.question)
-    read: list[tuple[type[BaseModel], JsonSchemaMode]] = [
-        *((model, "serialization") for model in answers),
-        *((model, "validation") for model in questions),
+    """Return a `$ref` for each model class, and the referenced schema definitions by name."""
+    responses: list[type[BaseModel]] = [Problem, *dict.fromkeys(op.answer for op in operations)]
+    requests = dict.fromkeys(op.question for op in operations if op.question)
+    models: list[tuple[type[BaseModel], JsonSchemaMode]] = [
+        *((model, "serialization") for model in responses),
+        *((model, "validation") for model in requests),
     ]
-    schemas, definitions = models_json_schema(read, ref_template=REFERENCE)
-    return {one[0]: schema for one, schema in schemas.items()}, definitions["$defs"]
+    schemas, definitions = models_json_schema(models, ref_template=REFERENCE)
+    return {key[0]: schema for key, schema in schemas.items()}, definitions["$defs"]
 
 
-def _described(one: Operation, schemas: Mapping[Any, Any]) -> Mapping[str, Any]:
-    described: dict[str, Any] = {
-        "operationId": one.name,
-        "summary": one.summary,
+def _build_operation(operation: Operation, schemas: Mapping[Any, Any]) -> Mapping[str, Any]:
+    spec: dict[str, Any] = {
+        "operationId": operation.name,
+        "summary": operation.summary,
         "parameters": [
             {"name": name, "in": "path", "required": True, "schema": {"type": "string"}}
-            for name in re.findall(r"{(\w+)}", one.path)
+            for name in re.findall(r"{(\w+)}", operation.path)
         ],
         "responses": {
             str(int(status)): {
                 "description": HTTPStatus(status).phrase,
-                "content": {"application/json": {"schema": schemas[one.answer]}},
+                "content": {"application/json": {"schema": schemas[operation.answer]}},
             }
-            for status in one.statuses
+            for status in operation.statuses
         }
         | {
             str(int(status)): {"$ref": f"#/components/responses/{int(status)}"}
             for status in PROBLEMS
         },
     }
-    if one.needs_key:
-        described["security"] = [{"key": []}]
-    if one.description:
-        described["description"] = one.description
-    if one.question is not None and one.method == "POST":
-        content = {"application/json": {"schema": schemas[one.question]}}
-        described["requestBody"] = {"required": True, "content": content}
-    elif one.question is not None:
-        described["parameters"] += _parameters(one.question)
-    return described
+    if operation.needs_key:
+        spec["security"] = [{"key": []}]
+    if operation.description:
+        spec["description"] = operation.description
+    if operation.question is not None and operation.method == "POST":
+        content = {"application/json": {"schema": schemas[operation.question]}}
+        spec["requestBody"] = {"required": True, "content": content}
+    elif operation.question is not None:
+        spec["parameters"] += _query_parameters(operation.question)
+    return spec
 
 
-def _parameters(question: type[BaseModel]) -> Iterable[Mapping[str, Any]]:
-    schema = question.model_json_schema(ref_template=REFERENCE)
-    for name, value in schema["properties"].items():
+def _query_parameters(model: type[BaseModel]) -> Iterable[Mapping[str, Any]]:
+    schema = model.model_json_schema(ref_template=REFERENCE)
+    for name, field_schema in schema["properties"].items():
         yield {
             "name": name,
             "in": "query",
             "required": name in schema.get("required", ()),
-            "schema": value,
-            "description": value.get("description", ""),
+            "schema": field_schema,
+            "description": field_schema.get("description", ""),
         }

@@ -1,9 +1,7 @@
-"""The table of operations: what is asked, what is answered, and who answers.
+"""Define an API endpoint once, for routing, request validation and the OpenAPI document.
 
-Requests are checked with it, and the documentation is made from it.
-
-A framework would replace the site's errors and application class. Without one, the API and the
-pages share permissions, limits and caching.
+An API framework would replace the site's error handling and application class. Without one, the API
+and the pages share permissions, limits and caching.
 """
 
 from collections.abc import Callable, Mapping
@@ -19,12 +17,12 @@ from web.api.questions import Question
 from web.http.problems import InvalidQuestion, WrongValue
 
 MAX_BODY_BYTES = 2**20
-"""Room for a thousand links."""
+"""The size limit of a request body, enough for a thousand URLs."""
 
 
 @dataclass(frozen=True, slots=True)
 class Reply:
-    """An answer with a status or headers of its own."""
+    """A response body with a custom status or headers."""
 
     answer: Answer
     status: int = HTTPStatus.OK
@@ -36,39 +34,39 @@ View = Callable[..., Answer | Reply]
 
 @dataclass(frozen=True, slots=True)
 class Operation:
-    """One thing that programs can ask for."""
+    """An API endpoint: its view, path, response model (`answer`) and request model (`question`)."""
 
     view: View
-    """Gets the parts of the path by name, and what was asked as `question`."""
+    """Called with the path parameters by name, and the validated request as `question`."""
     path: str
-    """As OpenAPI writes it, such as `/domains/{domain}`."""
+    """The path in OpenAPI syntax, such as `/domains/{domain}`."""
     answer: type[Answer]
     method: str = "GET"
     question: type[Question] | None = None
-    """In the query string, or in the body of a POST."""
+    """The model of the query string, or of the body of a POST."""
     statuses: tuple[int, ...] = (HTTPStatus.OK,)
     needs_key: bool = False
-    """Even where pages are public."""
+    """Whether an API key is required even if the site's pages are public."""
 
     @property
     def name(self) -> str:
-        """What it is called in code that is made from the documentation."""
+        """The Flask endpoint name and OpenAPI `operationId`, which generated clients use."""
         return self.view.__name__
 
     @property
     def summary(self) -> str:
-        """The first line of the view's description."""
+        """The first line of the view's docstring."""
         return (self.view.__doc__ or "").partition("\n")[0]
 
     @property
     def description(self) -> str:
-        """The other lines."""
-        rest = (self.view.__doc__ or "").partition("\n")[2]
-        return " ".join(rest.partition("Raises:")[0].split())
+        """The view's docstring after the first line, up to any "Raises:"."""
+        details = (self.view.__doc__ or "").partition("\n")[2]
+        return " ".join(details.partition("Raises:")[0].split())
 
     @property
     def rule(self) -> str:
-        """The path as Flask writes it."""
+        """The path in Flask's syntax."""
         return self.path.replace("{", "<").replace("}", ">")
 
     def as_view(self) -> Callable[..., Response]:
@@ -76,24 +74,24 @@ class Operation:
 
         @wraps(self.view)
         def respond(**path: str) -> Response:
-            asked = {} if self.question is None else {"question": _ask(self.question)}
-            made = self.view(**path, **asked)
-            reply = made if isinstance(made, Reply) else Reply(made)
+            arguments = {} if self.question is None else {"question": _parse_request(self.question)}
+            result = self.view(**path, **arguments)
+            reply = result if isinstance(result, Reply) else Reply(result)
             body = reply.answer.model_dump_json()
             return Response(body, reply.status, reply.headers, mimetype="application/json")
 
         return respond
 
 
-def _ask(kind: type[Question]) -> Question:
-    """Return what the request asks. Raises: InvalidQuestion."""
+def _parse_request(model: type[Question]) -> Question:
+    """Validate the request's JSON body or query string. Raises: InvalidQuestion."""
     try:
         if request.method == "POST":
             request.max_content_length = MAX_BODY_BYTES
-            return kind.model_validate_json(request.get_data())
+            return model.model_validate_json(request.get_data())
         repeated = [name for name, values in request.args.lists() if len(values) > 1]
         if repeated:
             raise InvalidQuestion(WrongValue(name=repeated[0], problem="given more than once"))
-        return kind.model_validate(request.args.to_dict())
-    except ValidationError as invalid:
-        raise InvalidQuestion.of(invalid) from None
+        return model.model_validate(request.args.to_dict())
+    except ValidationError as error:
+        raise InvalidQuestion.of(error) from None

@@ -1,4 +1,4 @@
-"""Advertisers, single ads and searches in the API."""
+"""API views for an advertiser's profile, a single ad, and searching the stored ads."""
 
 from dataclasses import replace
 
@@ -31,36 +31,37 @@ from web.rendering.formatting import plain
 
 def get_advertiser(advertiser: str) -> Advertiser:
     """Return an advertiser and the domains that it pays for, as far as they were looked up."""
-    whole = read_domain(DomainQuery(parse_advertiser(advertiser)))
-    if whole.is_unknown_advertiser:
+    # An advertiser can be checked like a domain, with its ID in place of the domain name.
+    overview = read_domain(DomainQuery(parse_advertiser(advertiser)))
+    if overview.is_unknown_advertiser:
         raise NotFound(describe_no_ads(is_unknown=True))
-    page = services().catalogue.advertiser(whole.domain.name)
-    profile = whole.advertiser or Profile(page.advertiser_id, page.name)
+    page = services().catalogue.advertiser(overview.domain.name)
+    profile = overview.advertiser or Profile(page.advertiser_id, page.name)
     return Advertiser(
         legal_name=profile.legal_name,
         is_verified=profile.is_verified,
         country=profile.country,
         is_political=profile.is_political,
         only_country=site().only_country,
-        all_ads=_all_ads(whole) if whole.known else None,
+        all_ads=_advertiser_totals(overview) if overview.known else None,
         advertiser_id=page.advertiser_id,
         advertiser=page.name,
         ads=page.ads,
         domain_count=page.domain_count,
         domains=[
             AdvertiserDomain(
-                **numbers_of(paid.figures),
-                domain=paid.domain.name,
-                ads=paid.ads,
-                first_shown=day_of(paid.first_shown),
-                last_shown=day_of(paid.last_shown),
+                **numbers_of(row.figures),
+                domain=row.domain.name,
+                ads=row.ads,
+                first_shown=day_of(row.first_shown),
+                last_shown=day_of(row.last_shown),
             )
-            for paid in page.domains
+            for row in page.domains
         ],
     )
 
 
-def _all_ads(page: DomainPage) -> AllAds:
+def _advertiser_totals(page: DomainPage) -> AllAds:
     return AllAds(
         **numbers_of(sum(page.figures.values(), Figures())),
         checked_at=page.freshness.checked_at,
@@ -69,9 +70,9 @@ def _all_ads(page: DomainPage) -> AllAds:
         running_ads=page.running_ads,
         named_domains=[
             NamedDomain(
-                domain=one.domain.name, active=one.active, ads=one.ads, is_exact=one.is_exact
+                domain=row.domain.name, active=row.active, ads=row.ads, is_exact=row.is_exact
             )
-            for one in page.named.rows
+            for row in page.named.rows
         ],
         domains_known=page.named.ads,
     )
@@ -80,18 +81,20 @@ def _all_ads(page: DomainPage) -> AllAds:
 def get_ad(advertiser: str, ad: str) -> Ad:
     """Return an ad, as it was last seen."""
     page = services().catalogue.ad(advertiser, ad)
-    listed = max(page.sightings, key=lambda one: one.last_fetch_id, default=page.newest)
-    return with_details([replace(page.newest, domain=listed.domain)])[0]
+    last_seen = max(page.sightings, key=lambda stored: stored.last_fetch_id, default=page.newest)
+    return with_details([replace(page.newest, domain=last_seen.domain)])[0]
 
 
 def search(question: Search) -> Found:
     """Search for domains, advertisers and words in ads."""
-    user, typed = current_user(), plain(question.q, MAX_TYPED)
-    found = services().catalogue.read(search_for, user.id if user else None, typed, question.limit)
+    user, query = current_user(), plain(question.q, MAX_TYPED)
+    results = services().catalogue.read(
+        search_for, user.id if user else None, query, question.limit
+    )
     return Found(
         domains=[
             FoundDomain(domain=hit.domain.name, ads=hit.ads, checked_at=hit.checked_at)
-            for hit in found.domains
+            for hit in results.domains
         ],
         advertisers=[
             FoundAdvertiser(
@@ -100,9 +103,9 @@ def search(question: Search) -> Found:
                 ads=hit.ads,
                 domains=hit.domains,
             )
-            for hit in found.advertisers
+            for hit in results.advertisers
         ],
-        ads=with_details(found.ads.ads),
-        ad_count=found.ads.count,
-        notes=list(found.notes),
+        ads=with_details(results.ads.ads),
+        ad_count=results.ads.count,
+        notes=list(results.notes),
     )

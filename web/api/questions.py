@@ -1,4 +1,4 @@
-"""What can be sent to the API. Anything else is refused with its name."""
+"""The API's shared request models. An unknown parameter is rejected, and named in the error."""
 
 from datetime import date
 from typing import Annotated, Literal
@@ -20,13 +20,13 @@ Day = Annotated[date | None, BeforeValidator(lambda given: parse_day(given and s
 
 
 class Question(BaseModel):
-    """The query string of a request, or its body."""
+    """The base class of validated query strings and request bodies."""
 
     model_config = ConfigDict(extra="forbid", frozen=True)
 
 
 class AdFilter(Question):
-    """Which ads of a domain are wanted."""
+    """The filters, sort order and paging for a list of ads."""
 
     format: AdFormat | None = Field(
         default=None, description="`text`, `image`, `video` or `unknown`"
@@ -69,7 +69,7 @@ class Search(Question):
 
 
 class ManyDomains(Question):
-    """Domains to look up at once."""
+    """Domains to look up in one request."""
 
     domains: list[str] = Field(
         min_length=1,

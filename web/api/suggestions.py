@@ -1,4 +1,4 @@
-"""Asking the archive by name in the API."""
+"""API views that search Google's ad archive for advertisers and domains by name."""
 
 from datetime import datetime
 from http import HTTPStatus
@@ -15,7 +15,7 @@ from web.http.visitor import require_requests, require_user, services
 
 
 class Name(Question):
-    """What to ask the archive for."""
+    """The name to search the archive for."""
 
     q: str = Field(
         min_length=MIN_LENGTH,
@@ -35,7 +35,7 @@ class SuggestedAdvertiser(Answer):
 
 
 class Suggestions(Answer):
-    """Your search by name. While it waits or has failed, the lists are those of the last answer."""
+    """Your search by name. While it is waiting or has failed, the lists hold the last results."""
 
     q: str
     state: SearchState
@@ -49,24 +49,24 @@ class Suggestions(Answer):
 def get_suggestions(question: Name) -> Suggestions:
     """Return the archive's suggestions for a name that you have requested. This starts no work."""
     search = services().catalogue.read(read_search, question.q, require_user().id)
-    answer = search.answer
+    cached = search.answer
     return Suggestions(
         q=search.text,
         state=search.state,
         reason=search.reason or None,
-        read_at=answer.read_at if answer else None,
+        read_at=cached.read_at if cached else None,
         advertisers=[
             SuggestedAdvertiser(
-                advertiser_id=one.advertiser_id,
-                advertiser=one.name,
-                country=one.country,
-                ads_min=one.ads_min,
-                ads_max=one.ads_max,
+                advertiser_id=advertiser.advertiser_id,
+                advertiser=advertiser.name,
+                country=advertiser.country,
+                ads_min=advertiser.ads_min,
+                ads_max=advertiser.ads_max,
             )
-            for one in (answer.advertisers if answer else ())
+            for advertiser in (cached.advertisers if cached else ())
         ],
-        domains=list(answer.domains) if answer else [],
-        truncated=answer is not None and answer.truncated,
+        domains=list(cached.domains) if cached else [],
+        truncated=cached is not None and cached.truncated,
     )
 
 
@@ -77,6 +77,6 @@ def request_suggestions(question: Name) -> Reply:
     once, with status 200. Needs an API key that may request checks.
     """
     ask_by_name(question.q, require_requests().id)
-    found = get_suggestions(question)
-    status = HTTPStatus.ACCEPTED if found.state is SearchState.WAITING else HTTPStatus.OK
-    return Reply(found, status, {"Location": url_for("api.get_suggestions", q=found.q)})
+    result = get_suggestions(question)
+    status = HTTPStatus.ACCEPTED if result.state is SearchState.WAITING else HTTPStatus.OK
+    return Reply(result, status, {"Location": url_for("api.get_suggestions", q=result.q)})

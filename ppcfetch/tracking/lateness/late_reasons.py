@@ -1,4 +1,10 @@
-"""Say why watches are late and who can mend that, or that the reason is unknown."""
+"""Explain why a user's watched domains were not checked on time, and who can fix that.
+
+`lateness` finds the late watches; this module groups them by reason for pages and notifications. A
+reason may lie with the site (no worker), with the check (an error), or with the *payer*, the user
+who is charged for the checks. A payer has a daily allowance and a *share* of all automatic
+requests. If the share is too small, check intervals are *stretched* by a factor.
+"""
 
 from collections import defaultdict
 from collections.abc import Callable, Collection, Mapping, Sequence
@@ -27,12 +33,12 @@ from ppcfetch.tracking.shares.outlook import describe_intervals
 from ppcfetch.tracking.shares.share import DAY, watch_key
 from ppcfetch.words import _, day, number, plain
 
-_NAMED = 10
-"""Domains that a stoppage names. The others are counted."""
-_LATE_AFTER = 2
-"""Intervals. A watch whose interval is stretched as much is late also without any standstill."""
+_MAX_NAMES = 10
+"""The most domains that a `Stoppage` names. The others are only counted."""
+_LATE_AFTER_INTERVALS = 2
+"""A watch is late after this many intervals, so such a stretch factor alone explains lateness."""
 
-_SITE = text("""
+_SELECT_SITE_STATUS = text("""
 SELECT (SELECT CAST(value AS jsonb) FROM facts WHERE name = 'held back') AS held,
     (SELECT CAST(value AS jsonb) FROM facts WHERE name = 'stretch') AS stretch,
     ARRAY(SELECT id FROM users WHERE disabled_at IS NOT NULL AND id = ANY(:payers)) AS disabled,
@@ -46,17 +52,17 @@ SELECT (SELECT CAST(value AS jsonb) FROM facts WHERE name = 'held back') AS held
     ) AS has_fault
 """)
 
-_UNEXPLAINED = text("""
+_SELECT_UNEXPLAINED = text("""
 SELECT user_id, domain, payer, since FROM watch_notices
 WHERE kind = 'stopped' AND position IS NOT NULL AND reason IS NULL LIMIT 1000
 """)
 
-_NOTE_REASON = text("""
+_STORE_REASON = text("""
 UPDATE watch_notices SET reason = :reason
 WHERE user_id = :user AND domain = :domain AND kind = 'stopped'
 """)
 
-_LATEST_CHECKS = text("""
+_SELECT_LATEST_CHECKS = text("""
 SELECT asked.domain, latest.state, latest.needs_consent, jobs.wait_reason,
     coalesce(latest.error, jobs.error) AS error, latest.broke_off
 FROM unnest(CAST(:domains AS text[])) AS asked (domain)
@@ -66,8 +72,9 @@ LEFT JOIN LATERAL (
 LEFT JOIN jobs ON jobs.id = latest.job_id
 """)
 
-# A domain is a cause if its checks are large, and have read a third of the person's pages.
-_DEAREST = text(f"""
+# The domain with a user's highest scheduled page count in 30 days, provided that it used at least a
+# third of them, averaged two pages per check, and is still wanted.
+_SELECT_COSTLIEST_DOMAIN = text(f"""
 SELECT domain FROM (
     SELECT domain, sum(pages) AS pages, count(*) AS checks, sum(sum(pages)) OVER () AS all_pages
     FROM fetches
@@ -84,7 +91,7 @@ class _Reason(NamedTuple):
     needs_fix: bool = True
     """Whether an operator has to act, and finds advice under "Operations"."""
     is_limit: bool = False
-    """Whether the payer's other domains may have caused it."""
+    """Whether the reason is a spending limit, which the payer's other domains may have used up."""
     interval_days: float | None = None
     """The current interval of a watch that is only slowed by its share."""
 
@@ -107,19 +114,19 @@ class Stoppage:
     """Watches that are late for the same reason."""
 
     titles: Mapping[DomainName, str]
-    """The first few of the domains."""
+    """The display names of the first few domains."""
     count: int
     since: datetime
     """None of the domains has been checked since, unless they are only slowed."""
     reason: str
-    """With who can mend it."""
+    """The explanation for the user, including who can fix the problem."""
     kind: Concern = Concern.STOPPED
     interval: str = ""
     """Such as "about every 5 days", if nothing has failed and a share only slows the watches."""
 
     @property
     def opening(self) -> str:
-        """The words before the names."""
+        """The text that precedes the domain names."""
         if self.interval:
             return _("Now checked {}:").format(self.interval)
         if self.kind is Concern.SLOWED:
@@ -130,7 +137,7 @@ class Stoppage:
 
     @property
     def more(self) -> str:
-        """The words after the names; empty if all are named."""
+        """The text that follows the domain names; empty if all are named."""
         others = self.count - len(self.titles)
         return _(" and {} more").format(number(others)) if others else ""
 
@@ -141,97 +148,101 @@ def explain_late(
     late: Sequence[WatchNotice],
     may_name: Callable[[DomainName], bool] = lambda _domain: True,
 ) -> Sequence[Stoppage]:
-    """Return a person's late watches by reason, in the order of `late`.
+    """Group a user's late watches by reason, in the order of `late`.
 
     A domain that slows the others is named to its payer alone, and only if `may_name` allows it.
     """
     if not late:
         return ()
-    operator, reasons = who_can_fix(connection, user_id), _read_reasons(connection, late)
+    contact, reasons = who_can_fix(connection, user_id), _read_reasons(connection, late)
     limited = {
-        one.domain
-        for one, reason in zip(late, reasons, strict=True)
-        if reason.is_limit and one.payer == user_id
+        watch.domain
+        for watch, reason in zip(late, reasons, strict=True)
+        if reason.is_limit and watch.payer == user_id
     }
-    cause = _describe_cause(connection, user_id, limited, may_name)
+    cause = _describe_costliest_domain(connection, user_id, limited, may_name)
     groups = defaultdict[tuple[str, Concern], list[WatchNotice]](list)
     intervals = defaultdict[tuple[str, Concern], list[float]](list)
-    for one, reason in zip(late, reasons, strict=True):
-        is_caused = reason.is_limit and one.payer == user_id
-        parts = (reason.words, cause if is_caused else "", operator if reason.needs_fix else "")
-        key = " ".join(filter(None, parts)), one.kind
-        groups[key].append(one)
+    for watch, reason in zip(late, reasons, strict=True):
+        is_user_limit = reason.is_limit and watch.payer == user_id
+        parts = (reason.words, cause if is_user_limit else "", contact if reason.needs_fix else "")
+        key = " ".join(filter(None, parts)), watch.kind
+        groups[key].append(watch)
         intervals[key] += [reason.interval_days] if reason.interval_days else []
     titles = read_titles(
-        connection, [one.domain for own in groups.values() for one in own[:_NAMED]]
+        connection, [watch.domain for group in groups.values() for watch in group[:_MAX_NAMES]]
     )
     return [
         Stoppage(
-            {one.domain: titles[one.domain] for one in own[:_NAMED]},
-            len(own),
-            max(one.since for one in own),
+            {watch.domain: titles[watch.domain] for watch in group[:_MAX_NAMES]},
+            len(group),
+            max(watch.since for watch in group),
             reason,
             kind,
             describe_intervals(days) if (days := intervals[reason, kind]) else "",
         )
-        for (reason, kind), own in groups.items()
+        for (reason, kind), group in groups.items()
     ]
 
 
 def note_reasons(connection: Connection) -> None:
     """Store why each watch has stopped, for notifications that are sent after it has resumed."""
-    rows = connection.execute(_UNEXPLAINED).all()
+    rows = connection.execute(_SELECT_UNEXPLAINED).all()
     late = [
         WatchNotice(DomainName(row.domain), Concern.STOPPED, row.payer, row.since) for row in rows
     ]
     if late:
-        values = [
+        parameters = [
             {"user": row.user_id, "domain": row.domain, "reason": reason.words}
             for row, reason in zip(rows, _read_reasons(connection, late), strict=True)
         ]
-        connection.execute(_NOTE_REASON, values)
+        connection.execute(_STORE_REASON, parameters)
 
 
-def _describe_cause(
+def _describe_costliest_domain(
     connection: Connection,
     user_id: int,
     limited: Collection[DomainName],
     may_name: Callable[[DomainName], bool],
 ) -> str:
-    """Return which domain takes the checks of the `limited` ones; empty if none stands out."""
-    name = connection.scalar(_DEAREST, {"user": user_id}) if limited else None
+    """Name the domain that drains the budget of the `limited` domains; empty if none does."""
+    name = connection.scalar(_SELECT_COSTLIEST_DOMAIN, {"user": user_id}) if limited else None
     if name is None or set(limited) == {domain := DomainName(name)} or not may_name(domain):
         return ""
     return _("The checks of {} use the most.").format(domain.unicode)
 
 
 def _read_reasons(connection: Connection, late: Sequence[WatchNotice]) -> list[_Reason]:
-    """Return why each watch has missed its time. No reason names another domain."""
-    payers = {one.payer for one in late}
-    site = connection.execute(_SITE, {"payers": list(payers)}).one()
-    for_all, standstills = _why_nothing_runs(connection, site), read_standstills(connection)
-    used_up = {payer: _why_payer_waits(connection, site, payer) for payer in payers}
-    domains = {"domains": [one.domain.name for one in late]}
-    checks = {row.domain: row for row in connection.execute(_LATEST_CHECKS, domains)}
+    """Return one reason per late watch, in order. No reason names another domain."""
+    payers = {watch.payer for watch in late}
+    site = connection.execute(_SELECT_SITE_STATUS, {"payers": list(payers)}).one()
+    site_reason, standstills = _why_nothing_runs(connection, site), read_standstills(connection)
+    payer_reasons = {payer: _why_payer_waits(connection, site, payer) for payer in payers}
+    domains = {"domains": [watch.domain.name for watch in late]}
+    checks = {row.domain: row for row in connection.execute(_SELECT_LATEST_CHECKS, domains)}
 
-    def explain(one: WatchNotice) -> _Reason:
-        check = checks[one.domain.name]
-        if one.kind is Concern.RESUMED:
-            words = one.reason and _("The reason then: {}").format(one.reason)
+    def explain(watch: WatchNotice) -> _Reason:
+        check = checks[watch.domain.name]
+        if watch.kind is Concern.RESUMED:
+            words = watch.reason and _("The reason then: {}").format(watch.reason)
             return _Reason(words, needs_fix=False)
-        if one.payer in site.disabled:
+        if watch.payer in site.disabled:
             return _Reason(_("The account that its list is checked for is disabled."))
-        stretch, slowed = _read_stretch(site, one)
-        limit = used_up[one.payer] or slowed
-        past = next((each for each in standstills if each.explains(one.since)), None)
-        if one.kind is Concern.SLOWED and limit and (stretch >= _LATE_AFTER or not past):
-            days = one.chosen_interval / DAY * stretch if one.chosen_interval else None
+        stretch, slowed = _read_stretch(site, watch)
+        limit = payer_reasons[watch.payer] or slowed
+        past_outage = next((outage for outage in standstills if outage.explains(watch.since)), None)
+        if (
+            watch.kind is Concern.SLOWED
+            and limit
+            and (stretch >= _LATE_AFTER_INTERVALS or not past_outage)
+        ):
+            days = watch.chosen_interval / DAY * stretch if watch.chosen_interval else None
             return limit._replace(interval_days=days)
-        if lasting := for_all or _why_check_stands(check):
-            return lasting
-        if past:
-            return _Reason(past.reason, needs_fix=False)
-        return _why_late(check, limit or _why_behind_others(site, one.payer))
+        if ongoing := site_reason or _why_check_is_stuck(check):
+            return ongoing
+        if past_outage:
+            return _Reason(past_outage.reason, needs_fix=False)
+        return _fallback_reason(check, limit or _backlog_reason(site, watch.payer))
 
     return list(map(explain, late))
 
@@ -260,22 +271,22 @@ def _why_payer_waits(connection: Connection, site: Row[Any], payer: int) -> _Rea
 
 
 def _read_stretch(site: Row[Any], watch: WatchNotice) -> tuple[float, _Reason | None]:
-    """Return the factor by which a share stretches a watch's interval, and that as a reason."""
+    """Return a watch's stretch factor, and the reason to show if its share slows it."""
     factors = site.stretch or {}
     factor = factors.get(watch_key(watch.payer, watch.domain.name), factors.get(str(watch.payer)))
     reason = _SMALL_PLAN if site.has_plan else _SMALL_SHARE
     return (factor or 1, reason if factor or watch.kind is Concern.SLOWED else None)
 
 
-def _why_behind_others(site: Row[Any], payer: int) -> _Reason | None:
-    """Return that a backlog is being worked off. The share is enough, or it would stretch."""
+def _backlog_reason(site: Row[Any], payer: int) -> _Reason | None:
+    """Blame a backlog if the payer's checks are deferred although the share is sufficient."""
     if payer not in (site.held or {}).get("people", ()):
         return None
     words = _("Other checks came first, and ppcfetch is catching up.")
     return _Reason(words, needs_fix=False, is_limit=True)
 
 
-def _why_check_stands(check: Row[Any]) -> _Reason | None:
+def _why_check_is_stuck(check: Row[Any]) -> _Reason | None:
     if check.needs_consent:
         words = _(
             "Its check has stopped at a ceiling. The newest ads are still read, and the rest when"
@@ -292,9 +303,9 @@ def _why_check_stands(check: Row[Any]) -> _Reason | None:
     return None
 
 
-def _why_late(check: Row[Any], for_payer: _Reason | None) -> _Reason:
+def _fallback_reason(check: Row[Any], payer_reason: _Reason | None) -> _Reason:
     if check.state == FetchState.ACTIVE:
         return _Reason(_("A check has been requested, and has not ended yet."))
     if check.state == FetchState.CANCELLED:
-        return for_payer or _Reason(_("Somebody has stopped the last check."))
-    return for_payer or _Reason(_("The reason is unknown."))
+        return payer_reason or _Reason(_("Somebody has stopped the last check."))
+    return payer_reason or _Reason(_("The reason is unknown."))

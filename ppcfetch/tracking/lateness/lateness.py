@@ -1,15 +1,15 @@
-"""The promise to every watcher: a domain is checked on time, or the watcher is told.
+"""Detect watched domains that were not checked on time, so that their watchers can be notified.
 
-A watch is late two intervals after the last check that reached its end, or after the start of the
-watch if that is later. Nothing else enters that rule, so it also catches causes that nobody has
-foreseen. While a share stretches the rhythm, a late watch is only slowed, until two of the longer
-intervals have passed too or an attempt has ended early. A first attempt that is under way gets an
-hour, as after a restart. Until a domain has been read whole, a check of its newest ads counts.
-A plan's renewal shortens stretched intervals, so a slowed watch gets one of those to catch up.
+A watch is *late* two intervals after its last complete check, or after the watch began if that is
+later. The rule ignores causes, so it also catches unforeseen ones. Until a domain has a complete
+check, a check of its newest ads counts. A running first attempt, as after a restart, gets an hour.
 
-Pages and alarms compute this each time, so that they need no worker. `watch_notices` only
-remembers what notifications have to say once. Watches that stop together become late one by one,
-so the first takes along all that are half an interval behind, which no punctual watch ever is.
+If a user's share of requests is too small, their intervals are *stretched*. A late watch is then
+only *slowed*. It is *stopped* once two stretched intervals have passed or an attempt ends early. A
+provider's plan renewal shortens those intervals, so a slowed watch gets one to catch up.
+
+Pages and alarms compute this on demand, so they need no worker; `watch_notices` only stores what
+notifications must report once. `every` is the site's check interval for watches.
 """
 
 from collections.abc import Collection
@@ -24,7 +24,10 @@ from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.tracking.scope import PROMISED
 from ppcfetch.tracking.shares.share import stretch_of
 
-_STANDING = f"""
+# One row per user and watched domain, with its worst status. `chosen` is the unstretched interval.
+# A late watch is stopped if it `is_overdue`. `is_behind` means half an interval behind schedule,
+# which a punctual watch never is; `is_behind_share` is the same for the stretched interval.
+_WATCH_STATUS_SQL = f"""
 SELECT DISTINCT ON (user_id, domain) user_id, domain, payer, last_at, stretch > 1 AS is_stretched,
     is_late, is_overdue, partly_read_at, read_at, chosen, stretch,
     last_at + 2 * chosen AS late_at,
@@ -61,32 +64,34 @@ WHERE chosen IS NOT NULL
 ORDER BY user_id, domain, is_late AND is_overdue DESC, is_late DESC, is_behind DESC, last_at, payer
 """
 
-_LATE = planned_once(f"""
+_SELECT_LATE = planned_once(f"""
 SELECT domain, payer, last_at AS since, chosen,
     CASE WHEN is_overdue THEN 'stopped' ELSE 'slowed' END AS kind
-FROM ({_STANDING}) standing WHERE user_id = :user AND is_late ORDER BY last_at, domain
+FROM ({_WATCH_STATUS_SQL}) standing WHERE user_id = :user AND is_late ORDER BY last_at, domain
 """)
 
-_SLOWED = planned_once(f"""
-SELECT domain, chosen * stretch AS every FROM ({_STANDING}) standing
+_SELECT_SLOWED = planned_once(f"""
+SELECT domain, chosen * stretch AS every FROM ({_WATCH_STATUS_SQL}) standing
 WHERE user_id = :user AND domain = ANY(CAST(:domains AS text[])) AND is_stretched
     AND EXISTS (SELECT FROM facts WHERE name = 'stretch' AND value <> '{{}}')
 """)
 
-_COUNT = text(f"""
+_COUNT_STOPPED = text(f"""
 SELECT count(DISTINCT domain) AS domains, (array_agg(domain ORDER BY last_at))[1] AS oldest
-FROM ({_STANDING}) standing
+FROM ({_WATCH_STATUS_SQL}) standing
 WHERE is_late AND is_overdue AND NOT (
     :is_for_alarm AND late_at < now() - interval '1 day'
     AND domain IN (SELECT domain FROM stopped_checks)
 )
 """)
 
-# A row is added when its cause begins, and stays while the cause lasts. A stoppage that has ended
-# keeps its position for 8 days, so that a weekly notification still tells it. Searches that are
-# left over before a renewal speed watches up for some days, which does not end their being slowed.
-_NOTE = text(f"""
-WITH standing AS MATERIALIZED ({_STANDING}), causes AS MATERIALIZED (
+# Adds a notice when its cause begins, and deletes it when the cause ends. Watches that stop
+# together become late one by one, so the first is reported with all that are behind (`goes_along`).
+# A stopped notice becomes 'resumed' and keeps its position in the news for 8 days, for weekly
+# notifications. A slowed notice survives the days before a renewal, when leftover searches speed
+# watches up.
+_SYNC_NOTICES = text(f"""
+WITH standing AS MATERIALIZED ({_WATCH_STATUS_SQL}), causes AS MATERIALIZED (
     SELECT user_id, domain, kind, payer, last_at, chosen, begins, goes_along
     FROM standing, LATERAL (VALUES
         ('stopped', is_behind, is_late AND is_overdue, is_behind_share),
@@ -136,19 +141,20 @@ ON CONFLICT (user_id, domain, kind) DO UPDATE
 SET payer = excluded.payer, since = excluded.since, position = excluded.position, reason = NULL
 """)
 
-_FORGET_RESUMED = text("""
+_DELETE_OLD_RESUMED = text("""
 DELETE FROM watch_notices WHERE position IS NOT NULL AND ended_at < now() - interval '8 days'
 """)
 
 
 class Concern(StrEnum):
-    """What a watcher is told about a watch, apart from the domain's news."""
+    """The kinds of notice about a watch itself, as opposed to news about the domain's ads."""
 
     STOPPED = "stopped"
     SLOWED = "slowed"
     POSTPONED = "postponed"
     """The rest of a first check does not fit into the share."""
     COST = "cost"
+    """The domain has grown, so its checks cost more."""
     ASKING = "asking"
     """The first check waits for the watcher's agreement; see `consent`."""
     RESUMED = "resumed"
@@ -157,25 +163,25 @@ class Concern(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class WatchNotice:
-    """One concern about one watch."""
+    """A notice to a user about the state of one watch."""
 
     domain: DomainName
     kind: Concern
     payer: int
-    """The person whose share the checks use."""
+    """The ID of the user whose share the checks use."""
     since: datetime
-    """Of a late watch, its last check or else its start."""
+    """For a late watch, the time of its last check or of its start, whichever is later."""
     reason: str = ""
-    """Of a watch that has resumed, why it had stopped."""
+    """For a watch that has resumed, why it had stopped."""
     chosen_interval: timedelta | None = None
-    """The interval that a share may stretch."""
+    """The configured check interval, before any stretching."""
 
 
 def read_late_watches(
     connection: Connection, user_id: int, every: timedelta | None
 ) -> list[WatchNotice]:
-    """Return a person's late watches, the oldest first. `every` is the rhythm of watches."""
-    rows = connection.execute(_LATE, {"user": user_id, "every": every})
+    """Return a user's late watches, the longest unchecked first."""
+    rows = connection.execute(_SELECT_LATE, {"user": user_id, "every": every})
     return [
         WatchNotice(DomainName(row.domain), Concern(row.kind), row.payer, row.since, "", row.chosen)
         for row in rows
@@ -185,27 +191,29 @@ def read_late_watches(
 def read_slowed_intervals(
     connection: Connection, user_id: int, every: timedelta | None, domains: Collection[str]
 ) -> dict[str, timedelta]:
-    """Return the current interval of each of some watched domains that a share slows."""
-    rows = connection.execute(_SLOWED, {"user": user_id, "every": every, "domains": list(domains)})
+    """Return the stretched check interval by domain, omitting domains that are not stretched."""
+    rows = connection.execute(
+        _SELECT_SLOWED, {"user": user_id, "every": every, "domains": list(domains)}
+    )
     return {row.domain: row.every for row in rows}
 
 
 def count_stopped(
     connection: Connection, every: timedelta | None, *, is_for_alarm: bool = False
 ) -> tuple[int, str | None]:
-    """Return how many domains have a watch that has stopped, and the one that stopped first.
+    """Return the number of domains with a stopped watch, and the longest unchecked domain.
 
-    An alarm counts a domain at its ceiling only for a day. It may never fit its share, and an alarm
-    that stays on would not tell of the next stoppage.
+    For an alarm, a check that stopped at its spending ceiling counts for only a day. It may never
+    fit its share, and a permanent alarm would hide the next problem.
     """
-    row = connection.execute(_COUNT, {"every": every, "is_for_alarm": is_for_alarm}).one()
+    row = connection.execute(_COUNT_STOPPED, {"every": every, "is_for_alarm": is_for_alarm}).one()
     return row.domains, row.oldest
 
 
 def note_late_watches(connection: Connection, every: timedelta | None) -> None:
-    """Store what notifications have to say about watches, and forget what is over.
+    """Store the notices that notifications must report, and delete obsolete notices.
 
-    Commit soon: once something is stored, the ends of checks wait for this transaction.
+    Commit soon: once a notice is stored, this transaction blocks checks from finishing.
     """
-    connection.execute(_FORGET_RESUMED)
-    connection.execute(_NOTE, {"every": every})
+    connection.execute(_DELETE_OLD_RESUMED)
+    connection.execute(_SYNC_NOTICES, {"every": every})

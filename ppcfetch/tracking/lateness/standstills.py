@@ -1,6 +1,6 @@
-"""Times in which no automatic check could run. They explain watches that are late afterwards.
+"""Record standstills, periods in which no automatic check could run, to explain late watches.
 
-The schedule notes in each round what stops it, if anything does. A long time without a note means
+The scheduler regularly records what is blocking it, if anything. A long gap between records means
 that ppcfetch was not running.
 """
 
@@ -15,8 +15,8 @@ from ppcfetch.pool import Pool
 from ppcfetch.tracking.lateness.stoppages import why_checks_stopped
 from ppcfetch.words import _
 
-_NOTED_EVERY = timedelta(minutes=5)
-_OFF_AFTER = timedelta(hours=1)
+_RECORD_INTERVAL = timedelta(minutes=5)
+_MIN_DOWNTIME = timedelta(hours=1)
 
 _REASONS = {
     "off": _("ppcfetch was not running, and is catching up."),
@@ -25,31 +25,33 @@ _REASONS = {
     "refused": _("The source allowed no automatic checks for a while. They are catching up."),
 }
 
-_LAST = text("""
+_SELECT_LAST_RECORD = text("""
 SELECT now() AS now, max(ended_at) AS noted_at,
     EXISTS (SELECT FROM workers WHERE consumer LIKE 'bulk.%' AND expires_at > now()) AS has_worker
 FROM standstills
 """)
 
-_NOTE = text("""
+_RECORD_STANDSTILL = text("""
 INSERT INTO standstills AS noted (cause, began_at, ended_at) VALUES (:cause, :since, now())
 ON CONFLICT (cause) DO UPDATE SET ended_at = now(),
     began_at = CASE WHEN noted.ended_at >= :since THEN noted.began_at ELSE :since END
 """)
 
 # A standstill explains a late watch until three times its length has passed.
-_WAS_OFF_LONGER = text("""
+_SELECT_LONGER_DOWNTIME = text("""
 SELECT true FROM standstills
 WHERE cause = 'off' AND ended_at < :since AND ended_at - began_at > now() - :since
     AND now() - ended_at < 3 * (ended_at - began_at)
 """)
 
-_ALL = text("SELECT cause, began_at, ended_at, now() AS now FROM standstills WHERE cause <> 'none'")
+_SELECT_STANDSTILLS = text(
+    "SELECT cause, began_at, ended_at, now() AS now FROM standstills WHERE cause <> 'none'"
+)
 
 
 @dataclass(frozen=True, slots=True)
 class Standstill:
-    """The last time that one cause stopped all automatic checks."""
+    """The latest period in which one cause stopped all automatic checks."""
 
     reason: str
     began_at: datetime
@@ -57,30 +59,32 @@ class Standstill:
     now: datetime
 
     def explains(self, checked_at: datetime) -> bool:
-        """Return whether it took up a quarter of the time since a domain's last check."""
+        """Return whether the standstill covers over a quarter of the time since `checked_at`."""
         return self.ended_at - max(self.began_at, checked_at) > (self.now - checked_at) / 4
 
 
 def note_standstill(connection: Connection) -> None:
-    """Store what has stopped automatic checks since the last note, or that nothing has."""
-    last = connection.execute(_LAST).one()
+    """Store what has stopped automatic checks since the last record, or that nothing has."""
+    last = connection.execute(_SELECT_LAST_RECORD).one()
     since = last.noted_at or last.now
-    if last.noted_at and last.now - since < _NOTED_EVERY:
+    if last.noted_at and last.now - since < _RECORD_INTERVAL:
         return
     if read_any_pause(connection, Pool.BULK):
         cause = "paused"
-    elif last.now - since > _OFF_AFTER + _NOTED_EVERY:
+    elif last.now - since > _MIN_DOWNTIME + _RECORD_INTERVAL:
         cause = "off"
     elif not last.has_worker:
         cause = "no worker"
     else:
         cause = "refused" if why_checks_stopped(connection) else "none"
-    if cause == "off" and connection.scalar(_WAS_OFF_LONGER, {"since": since}):
+    if cause == "off" and connection.scalar(_SELECT_LONGER_DOWNTIME, {"since": since}):
         cause = "none"  # The checks are still catching up on the longer stop.
-    connection.execute(_NOTE, {"cause": cause, "since": since})
+    connection.execute(_RECORD_STANDSTILL, {"cause": cause, "since": since})
 
 
 def read_standstills(connection: Connection) -> Sequence[Standstill]:
     """Return the last standstill of each cause, the longest first."""
-    rows = sorted(connection.execute(_ALL), key=lambda row: row.began_at - row.ended_at)
+    rows = sorted(
+        connection.execute(_SELECT_STANDSTILLS), key=lambda row: row.began_at - row.ended_at
+    )
     return [Standstill(_REASONS[row.cause], row.began_at, row.ended_at, row.now) for row in rows]

@@ -1,4 +1,4 @@
-"""Why checks or notifications have stopped until a person acts: for the inbox and notifications."""
+"""Describe what stops checks or e-mail until somebody acts, for the inbox and notifications."""
 
 from collections.abc import Sequence
 
@@ -9,12 +9,12 @@ from ppcfetch.archive.postgres.quota import Hold
 from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.words import _, moment
 
-_HOLDS = frozenset({Hold.KEY, Hold.USED_UP, Hold.SHARE_USED})
-"""The other holds of a plan pass within the hour."""
-_LAST_DAYS = 4
-"""Of a period. A share that runs out by then was spent as planned; a late watch is still told."""
+_LASTING_HOLDS = frozenset({Hold.KEY, Hold.USED_UP, Hold.SHARE_USED})
+"""The lasting reasons why a provider's plan allows no searches. Others pass within the hour."""
+_NEAR_RENEWAL_DAYS = 4
+"""Using up the share this close to the renewal is expected. Late watches are still reported."""
 
-_STATE = planned_once("""
+_SELECT_FAULTS = planned_once("""
 SELECT EXISTS (
     SELECT FROM alarms WHERE began_at IS NOT NULL AND ended_at IS NULL
         AND name IN ('stuck_interactive', 'stuck_bulk', 'redis_away', 'provider_refuses')
@@ -24,7 +24,7 @@ SELECT EXISTS (
 """)
 
 # Anybody may be able to register, so only the team is told the operators' addresses.
-_OPERATORS = text("""
+_SELECT_OPERATORS = text("""
 SELECT id, email FROM users
 WHERE operator AND disabled_at IS NULL
     AND EXISTS (SELECT FROM users WHERE id = :user AND (operator OR colleague))
@@ -35,36 +35,36 @@ ORDER BY id = :user DESC, id LIMIT 3
 def why_checks_stopped(connection: Connection, *, is_automatic: bool = True) -> str:
     """Return a sentence about a refused key, a used-up plan or a block, or an empty string."""
     pace = read_pace(connection, is_automatic=is_automatic)
-    is_near_renewal = pace.quota is not None and pace.quota.days_left <= _LAST_DAYS
+    is_near_renewal = pace.quota is not None and pace.quota.days_left <= _NEAR_RENEWAL_DAYS
     is_planned = pace.hold is Hold.SHARE_USED and is_near_renewal
-    return pace.sentence if pace.block or (pace.hold in _HOLDS and not is_planned) else ""
+    return pace.sentence if pace.block or (pace.hold in _LASTING_HOLDS and not is_planned) else ""
 
 
 def read_stoppages(
     connection: Connection, user_id: int, *, follows: bool = True, with_mail: bool = True
 ) -> Sequence[str]:
-    """Return a sentence for each stoppage that affects a person, then one on who can fix it.
+    """Return a sentence for each problem that affects a user, then one on who can fix it.
 
-    Somebody who `follows` nothing is only affected by what stops look-ups as well.
+    `follows` is whether the user follows any domain. If not, only what stops look-ups is relevant.
     """
-    state, found = connection.execute(_STATE, {"user": user_id}).one(), []
-    if why := why_checks_stopped(connection, is_automatic=follows):
-        found.append(f"{_('Checks have stopped.')} {why}")
-    elif state.is_stuck:
-        found.append(_("Checks are held up by a fault of this site, so news may be missing."))
-    if with_mail and state.mail_failing_since:
-        sentence = _("Your e-mail notifications have not been sent since {}: mail is not working.")
-        found.append(sentence.format(moment(state.mail_failing_since)))
-    elif why and read_pace(connection, is_automatic=follows).hold is Hold.SHARE_USED:
-        return [*found, _("Fewer watches or a larger plan would help.")]
-    return [*found, who_can_fix(connection, user_id)] if found else []
+    faults, sentences = connection.execute(_SELECT_FAULTS, {"user": user_id}).one(), []
+    if reason := why_checks_stopped(connection, is_automatic=follows):
+        sentences.append(f"{_('Checks have stopped.')} {reason}")
+    elif faults.is_stuck:
+        sentences.append(_("Checks are held up by a fault of this site, so news may be missing."))
+    if with_mail and faults.mail_failing_since:
+        template = _("Your e-mail notifications have not been sent since {}: mail is not working.")
+        sentences.append(template.format(moment(faults.mail_failing_since)))
+    elif reason and read_pace(connection, is_automatic=follows).hold is Hold.SHARE_USED:
+        return [*sentences, _("Fewer watches or a larger plan would help.")]
+    return [*sentences, who_can_fix(connection, user_id)] if sentences else []
 
 
 def who_can_fix(connection: Connection, user_id: int) -> str:
-    """Return a sentence that points a person to the operators."""
-    operators = connection.execute(_OPERATORS, {"user": user_id}).all()
+    """Return a sentence that points a user to the operators."""
+    operators = connection.execute(_SELECT_OPERATORS, {"user": user_id}).all()
     if not operators:
         return _("The operator of this site can fix that.")
     if operators[0].id == user_id:
         return _("You can fix that: “Operations” says how.")
-    return _("An operator can fix that: {}.").format(", ".join(one.email for one in operators))
+    return _("An operator can fix that: {}.").format(", ".join(row.email for row in operators))

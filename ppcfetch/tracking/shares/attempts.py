@@ -1,9 +1,12 @@
-"""An agreement buys one attempt at a first check, up to a maximum of searches.
+"""Track, for the scheduler, the large first checks that watchers have agreed to pay for.
 
-Each continuation gets at most the rest of that maximum as its ceiling, which the meter enforces.
-If the check fails for good, or the maximum cannot pay for its end, the agreement is deleted and the
-watcher is asked anew. A check that only waits keeps its agreement. If a check of the newest page
-replaces the waiting one, the rest of the maximum has to pay for a new start at the top.
+A first check downloads all of a domain's ads, and a provider bills each request (a *search*). An
+agreement (see `consent`) buys one attempt, up to a maximum number of searches. Each time the check
+is continued, it may spend at most what remains of that maximum.
+
+If the check fails permanently or cannot finish within the maximum, the agreement is deleted and the
+watcher is asked again. A waiting check keeps its agreement, but if a newer check replaces it, the
+remaining searches must pay for a restart from the first page.
 """
 
 from collections.abc import Iterable, Sequence
@@ -17,7 +20,8 @@ from ppcfetch.tracking.shares.consent import FirstCheck, read_first_checks
 from ppcfetch.tracking.shares.share import Due
 from ppcfetch.words import _, plain
 
-_ATTEMPTS = text("""
+# One row per agreement whose domain is still only partly checked, with the fields of `Attempt`.
+_SELECT_ATTEMPTS = text("""
 SELECT user_id, agreed.domain,
     searches_left - greatest(jobs.searches - counted_searches, 0) AS searches_left,
     CASE WHEN NOT fetches.needs_consent THEN fetches.state END AS state, fetches.error,
@@ -42,7 +46,7 @@ WHERE goes_first AND partly_read_at IS NOT NULL
 ORDER BY agreed_at, user_id, agreed.domain
 """)
 
-_START = text("""
+_START_ATTEMPT = text("""
 UPDATE watch_agreements agreed
 SET searches_left = :left, fetch_id = fetches.id, counted_searches = jobs.searches
 FROM fetches JOIN jobs ON jobs.id = job_id
@@ -50,7 +54,7 @@ WHERE fetches.id = :fetch AND agreed.user_id = :user AND agreed.domain = fetches
 """)
 
 # The agreement keeps the count, because the job may be pruned or pass to another watcher.
-_COUNT_SEARCHES = text("""
+_DEDUCT_USED_SEARCHES = text("""
 UPDATE watch_agreements agreed
 SET searches_left = searches_left - greatest(jobs.searches - counted_searches, 0),
     counted_searches = jobs.searches
@@ -59,7 +63,7 @@ WHERE fetches.id = agreed.fetch_id AND asked_by = agreed.user_id
     AND jobs.searches <> counted_searches
 """)
 
-_ASK_ANEW = text("""
+_END_AGREEMENT_AND_ASK = text("""
 WITH ended AS (
     DELETE FROM watch_agreements WHERE user_id = :user AND domain = :domain
     RETURNING user_id, domain
@@ -78,18 +82,18 @@ class Attempt:
     user_id: int
     check: FirstCheck
     searches_left: int
-    """Of the agreed maximum."""
+    """The unspent part of the agreed maximum."""
     state: FetchState | None = None
     """None while the check waits to be started or continued."""
     error: str | None = None
     is_replaced: bool = False
-    """Whether a newer check of the domain has made the begun check's cursor useless."""
+    """Whether a newer check of the domain has made this check's paging cursor useless."""
     is_read_all_stopped: bool = False
-    """Whether the watcher's own "Read all" has been stopped since the agreement."""
+    """Whether a check that the watcher continued with "Read all" was stopped after agreeing."""
 
     @property
     def failure(self) -> str:
-        """Why the agreement is over, for the watcher; empty while the agreement holds."""
+        """Why the agreement has ended, as a sentence for the watcher; empty while it is valid."""
         if self.state is FetchState.CANCELLED or self.is_read_all_stopped:
             return _("Somebody stopped the check that you agreed to.")
         if self.state is None and self.searches_left < self.check.minimum:
@@ -105,16 +109,16 @@ class Attempt:
         return ""
 
     def may_continue(self, stopped: Fetch) -> bool:
-        """Return whether the agreement holds, and the check has not run on since it was counted."""
+        """Return whether the agreement is valid, and the check has not run since it was counted."""
         return not self.failure and self.state in {None, stopped.state}
 
 
 def read_attempts(connection: Connection) -> Sequence[Attempt]:
     """Return everybody's agreed first checks, the oldest agreement first."""
-    if not (rows := connection.execute(_ATTEMPTS).all()):
+    if not (rows := connection.execute(_SELECT_ATTEMPTS).all()):
         return ()
-    priced = read_first_checks(connection, {row.domain for row in rows})
-    checks = {check.domain.name: check for check in priced}
+    first_checks = read_first_checks(connection, {row.domain for row in rows})
+    checks = {check.domain.name: check for check in first_checks}
     return [
         Attempt(
             row.user_id,
@@ -133,15 +137,17 @@ def read_attempts(connection: Connection) -> Sequence[Attempt]:
 def note_attempts(
     connection: Connection, attempts: Iterable[Attempt], chosen: Iterable[Due]
 ) -> None:
-    """Store which attempts start with the `chosen` checks, and end the failed attempts.
+    """Link agreements to the `chosen` checks that are about to continue, and end failed attempts.
 
-    Commit soon: once an attempt has been ended, the ends of checks wait for this transaction.
+    Commit soon: once an attempt has been ended, this transaction blocks checks from finishing.
     """
-    connection.execute(_COUNT_SEARCHES)
+    connection.execute(_DEDUCT_USED_SEARCHES)
     continued = {(due.user_id, due.domain): due.stopped for due in chosen}
     for attempt in attempts:
         watch = {"user": attempt.user_id, "domain": attempt.check.domain.name}
         if attempt.failure:
-            connection.execute(_ASK_ANEW, {**watch, "reason": attempt.failure})
+            connection.execute(_END_AGREEMENT_AND_ASK, {**watch, "reason": attempt.failure})
         elif fetch := continued.get((attempt.user_id, attempt.check.domain)):
-            connection.execute(_START, {**watch, "fetch": fetch.id, "left": attempt.searches_left})
+            connection.execute(
+                _START_ATTEMPT, {**watch, "fetch": fetch.id, "left": attempt.searches_left}
+            )

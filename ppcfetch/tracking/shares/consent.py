@@ -1,11 +1,12 @@
-"""With a provider, a large first check is only continued for a watcher who has agreed to its price.
+"""Get a watcher's agreement before the scheduler pays for a large domain's first complete check.
 
-The schedule asks `read_unagreed` before it continues any check, so the rule holds however a watch
-began. Until then the domain is *partly read*: in each interval its newest ads are checked with the
-unasked searches, and the inbox and notifications ask. Once agreed, see `first_checks`.
+A provider bills each request for ads (a *search*), so a first check stops after a few searches,
+leaving the domain *partly read*. Until the watcher agrees to the remaining cost, only the newest
+ads are checked, and the inbox and notifications ask for agreement. The scheduler calls
+`read_unagreed` before continuing any check; `first_checks` decides when an agreed check runs.
 
-An agreement is one person's and is about one domain. For a list it covers the domains whose price
-was shown, and none that are added later. It ends with the watch, or as `attempts` describes.
+An agreement covers one user and one domain: for a list, only the domains whose cost was shown. It
+ends with the watch, or when the attempt fails (see `attempts`).
 """
 
 from collections.abc import Collection, Mapping, Sequence
@@ -27,10 +28,11 @@ from ppcfetch.tracking.shares.first_checks import Rest, estimate_first_check, ma
 from ppcfetch.words import _, number, plural
 
 MAX_QUOTED = 200
-"""Domains that one form agrees to. The inbox then asks about the others."""
+"""The most domains that a user can agree to in one form. The inbox asks about the others."""
 
-# Who has chosen "Read all" has agreed to a price too, as long as that check is under way.
-# An agreement from before 0.12.0 promised to delay no other watch, so it holds only as long too.
+# The watches of domains that have neither a complete check nor the watcher's agreement. Two things
+# count as agreement only while their check is active: clicking "Read all", and an agreement from
+# before 0.12.0 (`goes_first` false), which promised to delay no other watch.
 _UNAGREED = f"""
 SELECT user_id, domain, every, partly_read_at FROM ({WANTED}) wanted JOIN domains USING (domain)
 WHERE checked_at IS NULL AND EXISTS (SELECT FROM quota)
@@ -48,24 +50,24 @@ WHERE checked_at IS NULL AND EXISTS (SELECT FROM quota)
     )
 """
 
-_UNAGREED_AMONG = text(f"""
+_SELECT_UNAGREED = text(f"""
 SELECT user_id, domain FROM ({_UNAGREED}) unagreed WHERE domain = ANY(CAST(:domains AS text[]))
 """)
 
-_QUESTIONS = f"""
+_QUESTIONS_SQL = f"""
 SELECT DISTINCT user_id, domain FROM ({_UNAGREED}) unagreed
 WHERE partly_read_at IS NOT NULL AND coalesce(every, CAST(:every AS interval)) IS NOT NULL
 """
 
-_QUESTIONS_OF = planned_once(f"""
-SELECT asked.domain, coalesce(reason, '') AS failure FROM ({_QUESTIONS}) asked
+_SELECT_USER_QUESTIONS = planned_once(f"""
+SELECT asked.domain, coalesce(reason, '') AS failure FROM ({_QUESTIONS_SQL}) asked
 LEFT JOIN watch_notices noted
     ON (noted.user_id, noted.domain, kind) = (asked.user_id, asked.domain, 'asking')
 WHERE asked.user_id = :user
 """)
 
-_NOTE_QUESTIONS = text(f"""
-WITH asked AS MATERIALIZED ({_QUESTIONS}), answered AS (
+_SYNC_QUESTION_NOTICES = text(f"""
+WITH asked AS MATERIALIZED ({_QUESTIONS_SQL}), answered AS (
     DELETE FROM watch_notices WHERE kind = 'asking' AND (user_id, domain) NOT IN (TABLE asked)
 )
 INSERT INTO watch_notices (user_id, domain, kind, payer, since, position)
@@ -85,7 +87,7 @@ DELETE FROM watch_agreements WHERE (user_id, domain) IN (
 """)
 
 # A form that is sent twice buys no second attempt.
-_AGREE = text(f"""
+_UPSERT_AGREEMENTS = text(f"""
 INSERT INTO watch_agreements AS agreed (user_id, domain, goes_first, searches_left)
 SELECT DISTINCT user_id, domain, true, maximum FROM ({WANTED}) wanted
 JOIN unnest(CAST(:domains AS text[]), CAST(:maximums AS bigint[])) AS shown (domain, maximum)
@@ -95,7 +97,7 @@ ON CONFLICT (user_id, domain) DO UPDATE
 SET goes_first = true, searches_left = least(agreed.searches_left, excluded.searches_left)
 """)
 
-_LAST_CHECKS = text(f"""
+_SELECT_LAST_CHECKS = text(f"""
 SELECT last.* FROM domains, LATERAL (
     SELECT {FETCH_COLUMNS} FROM fetches WHERE domain = domains.domain
     ORDER BY needs_consent OR state = 'active' AND until IS NULL AND pages > 0 DESC, id DESC LIMIT 1
@@ -107,75 +109,75 @@ ORDER BY domains.domain
 
 @dataclass(frozen=True, slots=True)
 class FirstCheck:
-    """What it costs to read the rest of a partly read domain."""
+    """The cost, in searches, of completing the first check of a partly read domain."""
 
     domain: DomainName
     searches: int
     is_known: bool
-    """If not, the source gives no credible total, and `searches` only pays for the ads so far."""
+    """Whether the total of ads is credible. If not, `searches` covers only the ads found so far."""
     rest: Rest = field(default=Rest(1, 1, 1), compare=False)
-    """What the schedule reckons with."""
+    """The estimates of the remaining searches that the scheduler uses."""
     minimum: int = field(default=1, compare=False)
-    """The searches that reach both the lower end of the archive's total and the ads found."""
+    """The fewest searches that could finish, given the archive's total and the ads found."""
     maximum: int = field(default=0, compare=False)
     """The most searches that an agreement allows."""
     last_failure: str = field(default="", compare=False)
-    """In a question to a watcher: why that watcher's last agreement ended."""
+    """Why the watcher's previous agreement ended. Only `read_questions` sets this."""
 
 
 def read_unagreed(connection: Connection, domains: Collection[str]) -> set[tuple[int, str]]:
-    """Return each watcher and domain for which the schedule may not continue a first check."""
-    rows = connection.execute(_UNAGREED_AMONG, {"domains": list(domains)})
+    """Return the (user ID, domain) pairs whose first check lacks the user's agreement."""
+    rows = connection.execute(_SELECT_UNAGREED, {"domains": list(domains)})
     return {(row.user_id, row.domain) for row in rows}
 
 
 def read_first_checks(
     connection: Connection, domains: Collection[DomainName | str]
 ) -> Sequence[FirstCheck]:
-    """Return the price of each partly read one among some domains, by name."""
-    rows = connection.execute(_LAST_CHECKS, {"domains": list(map(str, domains))}).all()
+    """Return the cost of completing each of the domains that is partly read, sorted by name."""
+    rows = connection.execute(_SELECT_LAST_CHECKS, {"domains": list(map(str, domains))}).all()
     sizes = read_sizes(connection, [row.domain for row in rows]) if rows else {}
-    return [_price_rest(sizes[row.domain], fetch_of(row)) for row in rows]
+    return [_estimate_completion(sizes[row.domain], fetch_of(row)) for row in rows]
 
 
-def _price_rest(size: Size, last: Fetch) -> FirstCheck:
+def _estimate_completion(size: Size, last: Fetch) -> FirstCheck:
     is_active = last.state is FetchState.ACTIVE
     if not (is_active or last.needs_consent):  # A failed check leaves no cursor.
         last = replace(last, pages=0, needs_consent=True)
-    price, rest = price_check(size, WalkScope(), last), estimate_first_check(size, last)
-    found = size.partly_read_ads
-    fewest, most = found, max(size.ads, 2 * found)
+    price, remaining = price_check(size, WalkScope(), last), estimate_first_check(size, last)
+    stored_ads = size.partly_read_ads
+    min_ads, max_ads = stored_ads, max(size.ads, 2 * stored_ads)
     if price.is_known and last.total:
-        fewest = max(last.total.lower, min(found, last.total.upper))
-        most = max(last.total.upper, size.ads)
+        min_ads = max(last.total.lower, min(stored_ads, last.total.upper))
+        max_ads = max(last.total.upper, size.ads)
     return FirstCheck(
         last.domain,
-        price.estimate if price.is_known else found // PAGE_SIZE,
+        price.estimate if price.is_known else stored_ads // PAGE_SIZE,
         price.is_known,
-        replace(rest, now=price.estimate) if is_active else rest,
-        minimum=max(fewest // PAGE_SIZE - last.pages, 1),
-        maximum=maximum_searches(most, size.early_count),
+        replace(remaining, now=price.estimate) if is_active else remaining,
+        minimum=max(min_ads // PAGE_SIZE - last.pages, 1),
+        maximum=maximum_searches(max_ads, size.early_count),
     )
 
 
 def read_questions(
     connection: Connection, user_id: int, every: timedelta | None
 ) -> Sequence[FirstCheck]:
-    """Return the first checks that wait for a person's agreement. `every` is that of watches."""
-    rows = connection.execute(_QUESTIONS_OF, {"user": user_id, "every": every})
+    """Return the first checks that await a user's agreement. `every` is the watch interval."""
+    rows = connection.execute(_SELECT_USER_QUESTIONS, {"user": user_id, "every": every})
     failures = {row.domain: row.failure for row in rows}
     checks = read_first_checks(connection, failures) if failures else ()
     return [replace(check, last_failure=failures[check.domain.name]) for check in checks]
 
 
 def describe_searches(checks: Sequence[FirstCheck]) -> str:
-    """Return the price of some first checks, such as "about 100 searches, at most 140"."""
-    known = sum(check.searches for check in checks if check.is_known)
-    searches = plural(known, "{} search", "{} searches")
+    """Describe the total cost of first checks, such as "about 100 searches, at most 140"."""
+    total = sum(check.searches for check in checks if check.is_known)
+    searches = plural(total, "{} search", "{} searches")
     if all(check.is_known for check in checks):
         price = _("about {}").format(searches)
     else:
-        price = _("more than {}").format(searches) if known else _("an unknown number of searches")
+        price = _("more than {}").format(searches) if total else _("an unknown number of searches")
     maximum = sum(check.maximum for check in checks)
     return _("{}, at most {}").format(price, number(maximum)) if maximum else price
 
@@ -186,27 +188,28 @@ def agree_to_first_checks(
     shown: Mapping[DomainName, int | None],
     maximums: Mapping[DomainName, int] | None = None,
 ) -> Sequence[DomainName]:
-    """Let first checks use a watcher's share; return those left out because their price has risen.
+    """Store a user's agreements; return the domains that were skipped because their cost rose.
 
-    `shown` and `maximums` have the searches that the watcher saw for each domain. With None, a
-    program accepts any price. The pages read so far may have to be read again, which is no rise.
+    `shown` and `maximums` hold the estimate and the limit that the user saw for each domain. An API
+    client passes None to accept any cost. Rereading the first pages does not count as a rise.
     """
-    again, maximums = read_ordinary_searches(connection), maximums or {}
-    dearer = [
+    reread_cost, maximums = read_ordinary_searches(connection), maximums or {}
+    rejected = [
         check.domain
         for check in read_first_checks(connection, shown)
         if check.maximum > maximums.get(check.domain, check.maximum)
         or (
-            (seen := shown[check.domain]) is not None and check.searches > with_margin(seen) + again
+            (shown_cost := shown[check.domain]) is not None
+            and check.searches > with_margin(shown_cost) + reread_cost
         )
     ]
-    agreed = {domain.name: maximums.get(domain) for domain in shown.keys() - dearer}
-    values = {"user": user_id, "domains": list(agreed), "maximums": list(agreed.values())}
-    connection.execute(_AGREE, values)
-    return dearer
+    agreed = {domain.name: maximums.get(domain) for domain in shown.keys() - rejected}
+    parameters = {"user": user_id, "domains": list(agreed), "maximums": list(agreed.values())}
+    connection.execute(_UPSERT_AGREEMENTS, parameters)
+    return rejected
 
 
 def note_questions(connection: Connection, every: timedelta | None) -> None:
-    """Store what notifications have to ask, and forget the agreements that are over."""
+    """Delete ended agreements, and store which agreements notifications must ask for."""
     connection.execute(_END_AGREEMENTS)
-    connection.execute(_NOTE_QUESTIONS, {"every": every})
+    connection.execute(_SYNC_QUESTION_NOTICES, {"every": every})

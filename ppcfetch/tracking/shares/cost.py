@@ -1,4 +1,4 @@
-"""What checks will cost at a provider, in searches."""
+"""Estimate how many searches (requests that a provider bills) checking a set of domains costs."""
 
 from collections.abc import Collection
 from dataclasses import dataclass
@@ -12,7 +12,7 @@ from ppcfetch.fetching.refresh.postgres.spending import read_sizes
 from ppcfetch.fetching.refresh.price import Price, describe_price, price_check
 from ppcfetch.words import _
 
-_OUTDATED = text("""
+_SELECT_OUTDATED = text("""
 SELECT asked.domain FROM unnest(CAST(:domains AS text[])) AS asked (domain)
 LEFT JOIN domains ON domains.domain = asked.domain
 WHERE (checked_at > now() - CAST(:window AS interval)) IS NOT true
@@ -26,13 +26,14 @@ WHERE (checked_at > now() - CAST(:window AS interval)) IS NOT true
 
 @dataclass(frozen=True, slots=True)
 class Cost:
-    """The searches for one check of each of some domains."""
+    """The total searches for checking each domain of a set once."""
 
     searches: int
-    """The estimate, with one for each unknown domain, which is the least."""
+    """The estimate. A domain of unknown size counts as the minimum, one search."""
     unknown: int
     """Domains whose size is not known."""
     ceiling: int = 0
+    """The most searches that the checks may use if the user agrees."""
     unattended: int = 0
     """The ceiling if the API or a command requests the checks."""
     ordinary: int = 0
@@ -50,14 +51,14 @@ def read_cost(
     window: timedelta | None = None,
     reach: WalkScope | None = None,
 ) -> Cost:
-    """Return what the next checks of the domains are expected to cost, but not of fresh ones.
+    """Return the expected cost of the domains' next checks.
 
-    `window` is the age at which a domain is outdated. With it, domains that have an active check
-    cost nothing more; without it, all count.
+    `window` is the age at which a domain is outdated. If it is given, fresh domains and domains
+    with an active check cost nothing. `reach` sets how far back checks read.
     """
     names = [domain.name for domain in domains]
     if window is not None:
-        names = list(connection.scalars(_OUTDATED, {"domains": names, "window": window}))
+        names = list(connection.scalars(_SELECT_OUTDATED, {"domains": names, "window": window}))
     sizes = read_sizes(connection, names).values()
     prices = [price_check(size, reach or WalkScope()) for size in sizes]
     return Cost(
@@ -72,6 +73,6 @@ def read_cost(
 def describe_rest_price(fetch: Fetch, price: Price) -> str:
     """Return what the rest of a check costs, as a sentence."""
     if not price.is_known or (fetch.total is None and not price.needs_agreement):
-        words = _("The number of ads is unknown. The next {} searches read 100 ads each.")
-        return words.format(price.ceiling)
+        template = _("The number of ads is unknown. The next {} searches read 100 ads each.")
+        return template.format(price.ceiling)
     return _("The rest costs {}.").format(describe_price(price.estimate, price.ceiling))

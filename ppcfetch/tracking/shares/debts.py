@@ -1,7 +1,8 @@
-"""Keep watches within their share of the archive's pace, unless the operator chose their rhythm.
+"""Throttle scheduled checks of watched domains to their share of the ad archive's rate limit.
 
-The rhythm of those who watch the most is stretched until everything fits. And a check only starts
-when the earlier ones are paid for, so a backlog never reaches the queue.
+The scheduler uses this unless the operator has fixed the watch interval. `share` is the number of
+requests a day for all watches together. `note_stretch` lengthens the intervals of the heaviest
+users until demand fits the share, and `Debts` keeps a backlog from reaching the job queue.
 """
 
 from collections import Counter
@@ -17,17 +18,17 @@ from ppcfetch.tracking.scope import WANTED
 from ppcfetch.tracking.shares.share import DAY, Due, divide, store_stretches, stretches
 
 AHEAD = timedelta(minutes=10)
-"""The share of this time may be requested at once."""
+"""The allowed burst: this much time's worth of the share may be requested in advance."""
 _MAX_LARGE_DEBTS = 10
-"""With as many people in deep debt, everybody waits: the queue must stay short."""
+"""When this many users have a large debt, all users wait, to keep the queue short."""
 
-# An empty response costs a control query as well.
-_REQUESTS = "greatest(pages, 1) + CAST(found = 0 AND state = 'done' AS int)"
+# A check without ads costs one more request, which verifies that the archive is working.
+_REQUEST_COUNT_SQL = "greatest(pages, 1) + CAST(found = 0 AND state = 'done' AS int)"
 
 
-# People who watch the same domain share its cost. One that a list or an alert has checked daily
-# costs them nothing.
-_DEMANDS = text(f"""
+# One row per user: the requests to check all their watches once. A domain's watchers split its
+# cost, and pay nothing if a list or alert already has it checked at least as often.
+_SELECT_DEMANDS = text(f"""
 SELECT user_id, CAST(sum(cost) AS float8) AS requests FROM (
     SELECT array_agg(DISTINCT user_id) FILTER (WHERE every IS NULL) AS watchers,
         coalesce((SELECT previous_requests FROM check_sizes WHERE domain = wanted.domain), 1)
@@ -39,11 +40,11 @@ SELECT user_id, CAST(sum(cost) AS float8) AS requests FROM (
 GROUP BY user_id
 """)
 
-# A check that is under way counts in full and as of now. One that is backing off, or that waits for
-# a plan, counts with what it has used: it must not hold up the others.
+# A running check counts with its full expected cost, as of now. A check that is backing off or
+# waiting for a provider's plan counts only what it has used, so that it delays no others.
 SPENT = text(f"""
 WITH spent AS (
-    SELECT asked_by, finished_at AS at, {_REQUESTS} AS requests FROM fetches
+    SELECT asked_by, finished_at AS at, {_REQUEST_COUNT_SQL} AS requests FROM fetches
     WHERE state <> 'active' AND finished_at > now() - interval '1 day' AND is_paced
         AND NOT finished_at {IN_THE_FUTURE}
     UNION ALL
@@ -61,68 +62,68 @@ SELECT asked_by, CAST(sum(requests) AS bigint) AS requests,
     CAST(greatest(floor(extract(epoch FROM now() - at) / 60), 0) AS int) AS minutes_ago
 FROM spent GROUP BY asked_by, minutes_ago ORDER BY minutes_ago DESC
 """)
-"""The requests of each person's automatic checks within a day, by minute, the oldest first."""
+"""The requests of each user's automatic checks within a day, by minute, the oldest first."""
 
 
 class Debts:
-    """What each person's automatic checks have used, and how much of that is not paid off yet.
+    """A leaky bucket per user: each request adds to the user's debt, which time pays off.
 
-    The share pays off all debts in equal parts, so a large one delays only its owner.
+    The share pays off all debts at equal rates, so a large debt delays only its own user.
     """
 
     def __init__(self, connection: Connection, share: float, ahead: timedelta = AHEAD) -> None:
-        """Read the last day. The share of the time `ahead` may be requested at once."""
-        self._room = share * (ahead / DAY)
-        self._large = self._room + max(share * (AHEAD / DAY), 1)
+        """Compute the current debts by replaying the last day's requests in order."""
+        self._burst_limit = share * (ahead / DAY)
+        self._large_debt = self._burst_limit + max(share * (AHEAD / DAY), 1)
         self._used = Counter[int]()
-        self._owed: dict[int, float] = {}
+        self._debts: dict[int, float] = {}
         rows = connection.execute(SPENT).all()
-        for row, following in zip_longest(rows, rows[1:]):
-            self._add(row.asked_by, row.requests)
-            if minutes := row.minutes_ago - (following.minutes_ago if following else 0):
-                paid = divide(self._owed, share * (timedelta(minutes=minutes) / DAY))
-                left = {person: debt - paid[person] for person, debt in self._owed.items()}
-                self._owed = {person: debt for person, debt in left.items() if debt > 0}
+        for row, next_row in zip_longest(rows, rows[1:]):
+            self._charge(row.asked_by, row.requests)
+            if minutes := row.minutes_ago - (next_row.minutes_ago if next_row else 0):
+                paid = divide(self._debts, share * (timedelta(minutes=minutes) / DAY))
+                unpaid = {user: debt - paid[user] for user, debt in self._debts.items()}
+                self._debts = {user: debt for user, debt in unpaid.items() if debt > 0}
 
     @property
     def large_debtors(self) -> list[int]:
-        """Those who wait on their own, without holding up anybody else."""
-        return [person for person, debt in self._owed.items() if debt >= self._large]
+        """The IDs of users who must wait for a large debt, which does not delay other users."""
+        return [user for user, debt in self._debts.items() if debt >= self._large_debt]
 
     @property
     def debtors(self) -> list[int]:
-        """Those whose next check may have to wait for their earlier ones to be paid off."""
-        return self.large_debtors if self._has_room() else list(self._owed)
+        """The IDs of users whose next check may have to wait until debts are paid off."""
+        return self.large_debtors if self._has_capacity() else list(self._debts)
 
     def choose(self, due: Iterable[Due]) -> list[Due]:
-        """Return the checks that may start now. Who has used the least within a day comes first."""
+        """Select and charge the checks that may start now, the last day's lightest user first."""
         waiting = list(due)
-        chosen = [one for one in waiting if not one.requests]
-        waiting = [one for one in waiting if one.requests]
-        while self._has_room():
-            large = self.large_debtors
-            allowed = [one for one in waiting if one.user_id not in large]
+        selected = [check for check in waiting if not check.requests]
+        waiting = [check for check in waiting if check.requests]
+        while self._has_capacity():
+            blocked_users = self.large_debtors
+            allowed = [check for check in waiting if check.user_id not in blocked_users]
             if not allowed:
                 break
-            first = min(allowed, key=lambda one: self._used[one.user_id])
-            waiting.remove(first)
-            chosen.append(first)
-            self._add(first.user_id, first.requests)
-        return chosen
+            next_check = min(allowed, key=lambda check: self._used[check.user_id])
+            waiting.remove(next_check)
+            selected.append(next_check)
+            self._charge(next_check.user_id, next_check.requests)
+        return selected
 
-    def _add(self, person: int, requests: int) -> None:
-        self._used[person] += requests
-        self._owed[person] = self._owed.get(person, 0) + requests
+    def _charge(self, user: int, requests: int) -> None:
+        self._used[user] += requests
+        self._debts[user] = self._debts.get(user, 0) + requests
 
-    def _has_room(self) -> bool:
-        small = sum(debt for debt in self._owed.values() if debt < self._large)
-        return small < self._room and len(self.large_debtors) < _MAX_LARGE_DEBTS
+    def _has_capacity(self) -> bool:
+        small_debts = sum(debt for debt in self._debts.values() if debt < self._large_debt)
+        return small_debts < self._burst_limit and len(self.large_debtors) < _MAX_LARGE_DEBTS
 
 
 def note_stretch(connection: Connection, every: timedelta | None, share: float) -> None:
-    """Store whose rhythm is stretched, for the rule in `due` and for pages."""
-    found: Mapping[int, float] = {}
+    """Store the factor by which each user's watch interval, `every`, must grow to fit the share."""
+    factors: Mapping[int, float] = {}
     if every and share < inf:
-        demands = {row[0]: row[1] for row in connection.execute(_DEMANDS, {"every": every})}
-        found = stretches(demands, share * (every / DAY))
-    store_stretches(connection, found)
+        demands = {row[0]: row[1] for row in connection.execute(_SELECT_DEMANDS, {"every": every})}
+        factors = stretches(demands, share * (every / DAY))
+    store_stretches(connection, factors)

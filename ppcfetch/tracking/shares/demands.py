@@ -1,4 +1,7 @@
-"""Read how many of a provider's searches each person's watches, lists and alerts need."""
+"""Read how many paid searches each user's watches, lists and brand alerts need.
+
+`plan_share` divides a provider's plan by these demands. `every` is the check interval of watches.
+"""
 
 from collections import defaultdict
 from collections.abc import Mapping
@@ -16,12 +19,13 @@ from ppcfetch.tracking.shares.domain_shares import Demand
 from ppcfetch.tracking.shares.share import MEAN_SPREAD
 
 NAME_SEARCHES = ""
-"""Stands in place of a domain for the searches by name that a person's brand alerts send."""
+"""The pseudo-domain under which a user's brand alerts' searches for names are counted."""
 
-# A domain costs what its fastest rhythm needs. All who want it share that by how often they do, so
-# each of them has searches for it. While no check of a domain reaches its end, each reads one page.
-# A list out of order is read whole, and so is the next one.
-_DEMANDS = f"""
+# One row per user and domain: the daily checks that the user pays for, and the searches per check.
+# A domain is checked at the shortest interval that any user wants. Users split that cost by their
+# frequencies, so each has searches for it. While a domain's checks cannot finish, each costs one
+# page. After the archive has listed ads out of order, the next check must read all pages again.
+_DEMANDS_SQL = f"""
 WITH wishes AS (
     SELECT user_id, domain,
         86400 / extract(epoch FROM min(coalesce(every, CAST(:every AS interval)))) AS checks
@@ -47,11 +51,12 @@ FROM brand_alerts JOIN users ON users.id = user_id
 WHERE :names AND disabled_at IS NULL GROUP BY user_id
 """
 
-_BY_PERSON = text(f"""
-SELECT user_id, CAST(sum(checks * cost) AS float8) FROM ({_DEMANDS}) demands GROUP BY user_id
+_SUM_BY_USER = text(f"""
+SELECT user_id, CAST(sum(checks * cost) AS float8) FROM ({_DEMANDS_SQL}) demands GROUP BY user_id
 """)
 
-_BY_DOMAIN = text(f"""
+# One row per user and domain, followed by the fields of `Demand` in order.
+_SELECT_BY_DOMAIN = text(f"""
 SELECT user_id, domain, CAST(checks AS float8), cost, CAST(interval_days AS float8),
     CAST(coalesce(extract(epoch FROM now() - coalesce(checked_at, partly_read_at)) / 86400, 0)
         AS float8),
@@ -62,7 +67,7 @@ SELECT user_id, domain, CAST(checks AS float8), cost, CAST(interval_days AS floa
         WHERE domain = domains.domain AND state = 'done' AND finished_at < continued_at
     ),
     mark IS NULL AND (SELECT {IS_OUT_OF_ORDER} FROM fetches WHERE id = complete_fetch_id) IS true
-FROM ({_DEMANDS}) demands
+FROM ({_DEMANDS_SQL}) demands
 LEFT JOIN domains USING (domain)
 LEFT JOIN ({OWN}) own USING (user_id, domain)
 LEFT JOIN (
@@ -78,21 +83,25 @@ WHERE user_id = coalesce(CAST(:user AS bigint), user_id)
 def read_demands(
     connection: Connection, every: timedelta | None, quota: Quota
 ) -> Mapping[int, float]:
-    """Return the searches a day that each person's short checks and alerts need."""
-    return {row[0]: row[1] for row in connection.execute(_BY_PERSON, _values(every, quota))}
+    """Return the searches a day that each user's short checks and alerts need."""
+    return {row[0]: row[1] for row in connection.execute(_SUM_BY_USER, _parameters(every, quota))}
 
 
 def read_domain_demands(
     connection: Connection, every: timedelta | None, quota: Quota, user_id: int | None = None
 ) -> dict[int, dict[str, Demand]]:
-    """Return the demands by person and domain: everybody's, or only those of `user_id`."""
-    values = _values(every, quota) | {"began": quota.began_at, "now": quota.now, "user": user_id}
+    """Return the demands by user ID and domain: everybody's, or only those of `user_id`."""
+    values = _parameters(every, quota) | {
+        "began": quota.began_at,
+        "now": quota.now,
+        "user": user_id,
+    }
     demands = defaultdict[int, dict[str, Demand]](dict)
-    for person, domain, *figures in connection.execute(_BY_DOMAIN, values):
-        demands[person][domain] = Demand(*figures)
+    for watcher_id, domain, *fields in connection.execute(_SELECT_BY_DOMAIN, values):
+        demands[watcher_id][domain] = Demand(*fields)
     return dict(demands)
 
 
-def _values(every: timedelta | None, quota: Quota) -> dict[str, Any]:
+def _parameters(every: timedelta | None, quota: Quota) -> dict[str, Any]:
     source = SOURCES.get(quota.source)
     return {"every": every, "names": source is not None and source.offers(Feature.NAME_SEARCH)}

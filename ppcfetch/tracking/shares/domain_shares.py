@@ -1,8 +1,10 @@
-"""Divide one person's share of a provider's plan among the domains that the person watches.
+"""Divide one user's share of a provider's paid searches among the domains that the user watches.
 
-A domain's part is in proportion to the square root of its check's cost, which keeps the mean age of
-the checks lowest. What a domain does not need goes to the others. The searches that are left are
-divided anew at each sweep, so no domain has an account: a part only sets an interval.
+A check updates a domain's ads, at one search per page. The searches must last until the provider's
+plan renews, at the end of its *period*. Each domain's allocation is proportional to the square root
+of its check's cost, which minimises the mean age of the data: four times the cost gets twice the
+searches. What a domain does not need goes to the others. The scheduler divides the remaining
+searches afresh in every round, so an allocation is not a balance: it only sets a check interval.
 """
 
 from bisect import bisect_left
@@ -15,7 +17,7 @@ from ppcfetch.tracking.shares.share import MEAN_SPREAD, divide, round_stretch
 
 PERIOD_DAYS = 30
 _WEEK_DAYS = 7
-_ROUNDING = 1e-6
+_EPSILON = 1e-6
 
 
 @dataclass(frozen=True, slots=True)
@@ -23,7 +25,7 @@ class Demand:
     """What the regular checks of one domain cost one watcher."""
 
     checks_a_day: float
-    """The checks that this watcher pays for. Several watchers share those of a domain."""
+    """The daily checks that this watcher pays for. A domain's watchers split its checks."""
     cost: int = 1
     """The searches of one check."""
     interval_days: float = 1
@@ -31,38 +33,39 @@ class Demand:
     used: int = 0
     """The domain's automatic searches for this watcher in the plan's period."""
     used_today: int = 0
-    """The same within 24 hours."""
+    """The part of `used` from the last 24 hours."""
     is_own: bool = False
     """Whether the domain is the watcher's or a client's, or belongs to a brand alert."""
     is_partly_read: bool = False
     had_first_check: bool = False
     """Whether the schedule has continued the domain's first check in this period."""
     is_out_of_order: bool = False
-    """Whether `cost` is that of the one full check that has to follow a list out of order."""
+    """Whether `cost` is a one-off full check, needed after the archive listed ads out of order."""
 
     def need(self, days: float) -> float:
-        """Return the searches of so many days at the chosen interval."""
+        """Return the searches needed for `days` days at the requested interval."""
         return self.checks_a_day * self.cost * days
 
     def weekly_need(self, days: float) -> float:
-        """Return the searches of so many days at one check a week, or one search for each name."""
+        """Return the searches for `days` days if each check or name search runs at most weekly."""
         checks = max(self.checks_a_day * self.interval_days, 1)
         return min(self.need(days), checks * self.cost * days / _WEEK_DAYS)
 
 
 @dataclass(frozen=True)
 class DomainShares:
-    """A person's demands by domain, and the person's `searches` for the coming `days`."""
+    """A user's demands by domain, and the `searches` available for the `days` until renewal."""
 
     demands: Mapping[str, Demand] = field(hash=False)
     searches: float
     days: float
     ordinary: int
-    """The searches of an ordinary look-up."""
+    """The most searches that a check may use without consent. A costlier domain is *large*."""
     whole: float = 0
-    """The person's searches in a whole period, if those are more than `searches`."""
+    """The user's searches for a whole period. Ignored if lower than `searches`."""
     has_agreed: bool = False
-    """Whether an agreed first check has drawn on this period. `weekly` checks then come first."""
+    """Whether an agreed first check has used searches in this period. `weekly` then has
+    priority."""
 
     @cached_property
     def renewed(self) -> "DomainShares":
@@ -72,7 +75,7 @@ class DomainShares:
 
     @cached_property
     def weekly(self) -> Mapping[str, float]:
-        """The searches for a weekly check of each of the person's own and clients' domains."""
+        """The searches for a weekly check of each of the user's own and clients' domains."""
         return {
             name: demand.weekly_need(self.days)
             for name, demand in self.demands.items()
@@ -80,68 +83,72 @@ class DomainShares:
         }
 
     def with_costs(self, costs: Mapping[str, int]) -> "DomainShares":
-        """Return the same shares with other costs for some of the domains."""
-        known = costs.keys() & self.demands.keys()
-        changed = {name: replace(self.demands[name], cost=costs[name]) for name in known}
+        """Return a copy in which the given domains have new costs per check."""
+        names = costs.keys() & self.demands.keys()
+        changed = {name: replace(self.demands[name], cost=costs[name]) for name in names}
         return replace(self, demands={**self.demands, **changed})
 
     def parts(self, without: Collection[str] = ()) -> dict[str, float]:
-        """Return each domain's part of the searches. The domains `without` get none."""
+        """Return the searches allocated to each domain, excluding the domains in `without`."""
         needs = {
             name: demand.need(self.days)
             for name, demand in self.demands.items()
             if name not in without
         }
         weights = {name: sqrt(self.demands[name].cost) for name in needs}
-        least = divide(self.weekly, self.searches) if self.has_agreed else {}
-        raised = dict[str, float]()
+        minimums = divide(self.weekly, self.searches) if self.has_agreed else {}
+        # Pin any domain that falls below its minimum, then divide again among the others.
+        pinned = dict[str, float]()
         while True:
-            others = {name: need for name, need in needs.items() if name not in raised}
-            parts = divide(others, max(self.searches - sum(raised.values()), 0), weights)
-            short = {name: least[name] for name in parts if parts[name] < least.get(name, 0)}
-            if not short:
-                return parts | raised
-            raised |= short
+            others = {name: need for name, need in needs.items() if name not in pinned}
+            parts = divide(others, max(self.searches - sum(pinned.values()), 0), weights)
+            too_low = {
+                name: minimums[name] for name in parts if parts[name] < minimums.get(name, 0)
+            }
+            if not too_low:
+                return parts | pinned
+            pinned |= too_low
 
     def too_large(self) -> set[str]:
-        """Return the domains that fall back to their newest page, the dearest first.
+        """Return the large domains whose allocation for a whole period cannot pay for one check.
 
-        Such a domain costs more than a look-up, and its part of a whole period pays for no check.
-        A list out of order is no reason, since only a complete check makes the domain cheap again.
+        These get only their newest page checked. They are dropped, costliest first, until the
+        others fit. An out-of-order domain is exempt unless it exceeds the entire share, because
+        only a complete check makes it cheap again.
         """
-        period = self.renewed
+        renewed = self.renewed
         large = [
             name
             for name, demand in self.demands.items()
-            if demand.cost > max(self.ordinary, period.searches if demand.is_out_of_order else 0)
+            if demand.cost > max(self.ordinary, renewed.searches if demand.is_out_of_order else 0)
         ]
         large.sort(key=lambda name: (-self.demands[name].cost, name))
 
-        def fits(place: int) -> bool:
-            name, cost = large[place], self.demands[large[place]].cost
-            others = period.with_costs(dict.fromkeys(large[:place], 1)).demands
-            parts = replace(period, demands={**others, name: Demand(inf, cost)}).parts()
-            return parts[name] + _ROUNDING >= cost
+        def fits(index: int) -> bool:
+            name, cost = large[index], self.demands[large[index]].cost
+            demands = renewed.with_costs(dict.fromkeys(large[:index], 1)).demands
+            parts = replace(renewed, demands={**demands, name: Demand(inf, cost)}).parts()
+            return parts[name] + _EPSILON >= cost
 
         return set(large[: bisect_left(range(len(large)), 1, key=fits)])
 
     def room_by_domain(self) -> dict[str, float]:
-        """Return the searches that a check of each domain may use now.
+        """Return the most searches that a check of each domain may use now.
 
-        A check is not held to its own part, which would end a dear domain's checks halfway through
-        a period. It leaves half of the parts of the cheaper domains that a look-up could read.
+        A check may exceed its domain's allocation, or costly domains would go unchecked from
+        mid-period on. It must leave half the allocation of each cheaper domain that is not large.
         """
         parts, weekly = self.parts(), self.weekly if self.has_agreed else {}
-        left, for_rivals = self.searches, self.searches - sum(weekly.values())
-        by_cost, rooms = dict[int, float](), {}
+        remaining, for_rivals = self.searches, self.searches - sum(weekly.values())
+        limits_by_cost, limits = dict[int, float](), {}
         for name, demand in sorted(self.demands.items(), key=lambda entry: entry[1].cost):
-            room = by_cost.setdefault(demand.cost, left)
-            rooms[name] = (self.searches if name in weekly else min(room, for_rivals)) + _ROUNDING
-            left -= parts[name] / 2 if demand.cost <= self.ordinary else 0
-        return rooms
+            limit = limits_by_cost.setdefault(demand.cost, remaining)
+            limits[name] = (self.searches if name in weekly else min(limit, for_rivals)) + _EPSILON
+            remaining -= parts[name] / 2 if demand.cost <= self.ordinary else 0
+        return limits
 
     def available_for(self, domain: str, cost: int) -> float:
-        """Return the searches for a check of an unusual cost; none if the domain is too large."""
+        """Return a domain's search limit if its check cost `cost`; 0 if that is too large."""
         demand = replace(self.demands.get(domain, Demand(1)), cost=cost)
         shares = replace(self, demands={**self.demands, domain: demand})
         return 0 if domain in shares.too_large() else shares.room_by_domain()[domain]
@@ -149,28 +156,28 @@ class DomainShares:
     def waiting(self) -> set[str]:
         """Return the domains whose next check has to wait for the renewal.
 
-        If no period has room for an ordinary check, that check goes ahead as far as it gets.
+        An ordinary check that would not fit after the renewal either runs now, as far as it can.
         """
-        rooms, renewed = self.room_by_domain(), self.renewed.room_by_domain()
+        limits, renewed = self.room_by_domain(), self.renewed.room_by_domain()
         return {
             name
             for name, demand in self.demands.items()
-            if demand.cost > rooms[name] and not renewed[name] < demand.cost <= self.ordinary
+            if demand.cost > limits[name] and not renewed[name] < demand.cost <= self.ordinary
         }
 
     def stretch_by_domain(self) -> dict[str, float]:
-        """Return the factor by which each domain's interval is stretched, which is at least 1.
+        """Return the factor, at least 1, that lengthens each domain's interval to fit the share.
 
-        An interval that reaches beyond the renewal is that of a whole period, or ends with the
-        renewal. A large domain is due within a period, before the others have spent its searches.
+        An interval ends by the renewal, unless it would be longer in a fresh period too. A large
+        domain is due within one period, before other domains have spent its searches.
         """
         waiting, factors = self.waiting(), {}
         parts, usual_parts = self.parts(without=waiting), self.renewed.parts()
         for name, demand in self.demands.items():
-            factor = demand.need(self.days) / (parts.get(name, 0) + _ROUNDING)
-            usual = demand.need(PERIOD_DAYS) / (usual_parts[name] + _ROUNDING)
-            most_days = demand.days_since_check + self.days
+            factor = demand.need(self.days) / (parts.get(name, 0) + _EPSILON)
+            usual = demand.need(PERIOD_DAYS) / (usual_parts[name] + _EPSILON)
+            max_days = demand.days_since_check + self.days
             if demand.cost > self.ordinary and name not in waiting:
-                most_days = min(most_days, PERIOD_DAYS / MEAN_SPREAD)
-            factors[name] = round_stretch(min(factor, max(most_days / demand.interval_days, usual)))
+                max_days = min(max_days, PERIOD_DAYS / MEAN_SPREAD)
+            factors[name] = round_stretch(min(factor, max(max_days / demand.interval_days, usual)))
         return factors

@@ -1,7 +1,8 @@
-"""When agreed first checks run, and how often a person's watches are checked afterwards.
+"""Estimate the cost of a user's agreed first checks, and forecast when each can start.
 
-A first check goes before the same person's repeated checks, the cheapest first. It may use the rest
-of that person's share, except for a weekly check of the person's own and clients' domains.
+A first check downloads all of a domain's ads, one paid search per page. Once the user agrees to its
+cost, it goes before their regular checks, the cheapest first. It may use all that remains of their
+share of the provider's plan, except a reserve for weekly checks of own and clients' domains.
 """
 
 from collections.abc import Iterable, Mapping
@@ -14,27 +15,27 @@ from ppcfetch.fetching.refresh.fetch import SAME_TOP, Fetch, FetchReason, WalkSc
 from ppcfetch.fetching.refresh.price import REPEATS, Size, estimate_regular_check, estimate_rest
 from ppcfetch.tracking.shares.domain_shares import DomainShares
 
-_GROWTH = 1.05
-_LAST_PAGES = 2
-"""The page on which the second reading ends, and a last look at the top."""
+_GROWTH_MARGIN = 1.05
+_EXTRA_PAGES = 2
+"""The page on which the second pass over the ads ends, and a final reread of the first page."""
 
 
 @dataclass(frozen=True, slots=True, order=True)
 class Rest:
-    """The searches that a partly read domain is expected to need."""
+    """The searches that a domain with an unfinished first check is expected to need."""
 
     now: int
-    """To read on from where the last check has stopped."""
+    """The cost of continuing from where the last check stopped."""
     later: int
-    """To read on once a check of the newest page has replaced that check."""
+    """The cost once a check of only the newest page has replaced the stopped check."""
     regular: int
-    """For each check after the first."""
+    """The cost of each check after the first."""
     has_begun: bool = False
     """Whether an agreement has paid for some of the pages so far."""
 
 
 class Start(Enum):
-    """When a first check can start."""
+    """When a first check can start, or which limit prevents it."""
 
     NOW = auto()
     AFTER_RENEWAL = auto()
@@ -43,23 +44,24 @@ class Start(Enum):
 
 
 def estimate_first_check(size: Size, stopped: Fetch) -> Rest:
-    """Return what a stopped first check still needs, provided that its cursor works.
+    """Return the searches that a stopped first check still needs, if its cursor is still valid.
 
-    After a pause, a price allows for all pages again, but only the running ads move to the top.
+    After a delay, `estimate_rest` allows for rereading every page. This estimate can be lower,
+    because only running ads move to the top of the archive's listing.
     """
-    rest, regular = estimate_rest(size, stopped), estimate_regular_check(size, WalkScope())
+    upper_bound, regular = estimate_rest(size, stopped), estimate_regular_check(size, WalkScope())
     regular += regular > 1  # A check of several pages ends by reading the top again.
     unread = estimate_rest(size, replace(stopped, finished_at=None))
     has_paused = stopped.finished_at is not None and size.now - stopped.finished_at > SAME_TOP
-    now = min(rest, unread + regular * has_paused)
+    cost_now = min(upper_bound, unread + regular * has_paused)
     has_begun = stopped.reason is FetchReason.SCHEDULE and stopped.pages > size.ordinary
-    return Rest(now, unread + stopped.pages, regular, has_begun)
+    return Rest(cost_now, unread + stopped.pages, regular, has_begun)
 
 
 def keeps_cursor(domain: str, rest: Rest, shares: DomainShares) -> bool:
-    """Return whether a first check waits for the renewal without checks of the newest page.
+    """Return whether to skip a domain's newest-page checks while it waits for the plan to renew.
 
-    Those would lose the pages that the agreement has paid for. A client's domain still gets them.
+    They would discard the paging progress already paid for. A client's domain still gets them.
     """
     return rest.has_begun and domain not in shares.weekly
 
@@ -67,17 +69,17 @@ def keeps_cursor(domain: str, rest: Rest, shares: DomainShares) -> bool:
 def maximum_searches(most_ads: int, running_ads: int | None) -> int:
     """Return a cap that a first check without faults stays below, even if it starts at the top.
 
-    Running ads move to the top during a check and are read twice. Without a count, all may run.
+    Running ads move to the top during a check and are read twice. If uncounted, assume all run.
     """
     read_twice = most_ads if running_ads is None else running_ads
-    return ceil((most_ads + read_twice) * _GROWTH / PAGE_SIZE) + _LAST_PAGES + REPEATS
+    return ceil((most_ads + read_twice) * _GROWTH_MARGIN / PAGE_SIZE) + _EXTRA_PAGES + REPEATS
 
 
 def rooms_for_first_checks(shares: DomainShares, domains: Iterable[str]) -> dict[str, float]:
     """Return the searches that the agreed first check of each domain may use, if it goes next."""
     weekly = shares.weekly
-    kept = sum(weekly.values())
-    return {name: shares.searches - ceil(kept - weekly.get(name, 0)) for name in domains}
+    reserved = sum(weekly.values())
+    return {name: shares.searches - ceil(reserved - weekly.get(name, 0)) for name in domains}
 
 
 def forecast_first_checks(
@@ -85,22 +87,26 @@ def forecast_first_checks(
 ) -> tuple[dict[str, Start], DomainShares]:
     """Return when each first check can start, and the shares after those that start now.
 
-    `per_day` is the person's daily allowance, if there is one.
+    `rests` has the remaining cost by domain. `per_day` is the user's daily allowance, if any.
     """
-    rooms, later = (rooms_for_first_checks(period, rests) for period in (shares, shares.renewed))
+    limits, renewed_limits = (
+        rooms_for_first_checks(period, rests) for period in (shares, shares.renewed)
+    )
     weekly = shares.weekly
-    starts, costs, used, kept = {}, {}, 0, 0.0
+    starts, regular_costs, used, reserved = {}, {}, 0, 0.0
     for name in sorted(rests, key=lambda name: (rests[name], name)):
-        rest = rests[name]
-        after_waiting = rest.now if keeps_cursor(name, rest, shares) else rest.later
-        if rest.now <= min(rooms[name] - used - kept, per_day or inf):
-            starts[name], costs[name] = Start.NOW, rest.regular
-            used += rest.now
-            kept += weekly.get(name, 0) * (rest.regular - 1)  # It had counted as one page.
-        elif after_waiting > later[name]:
+        cost = rests[name]
+        after_waiting = cost.now if keeps_cursor(name, cost, shares) else cost.later
+        if cost.now <= min(limits[name] - used - reserved, per_day or inf):
+            starts[name], regular_costs[name] = Start.NOW, cost.regular
+            used += cost.now
+            reserved += weekly.get(name, 0) * (cost.regular - 1)  # `weekly` assumed one page.
+        elif after_waiting > renewed_limits[name]:
             starts[name] = Start.ABOVE_SHARE
         else:
             is_allowed = after_waiting <= (per_day or inf)
             starts[name] = Start.AFTER_RENEWAL if is_allowed else Start.ABOVE_ALLOWANCE
-    after = replace(shares.with_costs(costs), searches=shares.searches - used, has_agreed=True)
+    after = replace(
+        shares.with_costs(regular_costs), searches=shares.searches - used, has_agreed=True
+    )
     return starts, after

@@ -1,4 +1,9 @@
-"""Tell a watcher when first checks can start, and how often watches are checked afterwards."""
+"""Explain to a watcher when first checks can start, and how much they will slow other watches.
+
+A first check downloads all of a domain's ads. If that takes many of a provider's paid searches, the
+domain stays *partly read* until the watcher agrees to the cost. The searches come from the
+watcher's *share* of the provider's plan, so fewer remain for regular checks until the plan renews.
+"""
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -18,9 +23,9 @@ from ppcfetch.tracking.shares.plan_share import read_shares
 from ppcfetch.tracking.shares.share import DAY, MEAN_SPREAD, read_daily_allowance
 from ppcfetch.words import _, day, duration, number
 
-_NAMED = 3
+_MAX_NAMES = 3
 
-_STARTS = {
+_DELAY_TEMPLATES = {
     Start.AFTER_RENEWAL: _(
         "The rest of {names} does not fit what is left of your share, and waits at least until"
         " {renewal}."
@@ -37,7 +42,7 @@ _STARTS = {
 
 @dataclass(frozen=True, slots=True)
 class Outlook:
-    """One person's share, with the first checks that the person has agreed to already."""
+    """A user's share, unfinished first checks and daily allowance of searches (`per_day`)."""
 
     shares: DomainShares
     agreed: Sequence[FirstCheck]
@@ -46,23 +51,29 @@ class Outlook:
     per_day: int | None
 
     def describe(self, checks: Sequence[FirstCheck], *, is_brief: bool = False) -> str:
-        """Return when some first checks would start, and unless `is_brief` what that slows."""
-        starts, after = self._forecast(checks)
-        groups = {
+        """Describe when the checks would start and, unless `is_brief`, the effect on watches."""
+        starts, shares_after = self._forecast(checks)
+        domains_by_start = {
             start: [check.domain for check in checks if starts[check.domain.name] is start]
             for start in Start
         }
-        sentences = [self._say(start, _name(groups[start])) for start in _STARTS if groups[start]]
-        if groups[Start.NOW]:
-            starting = _("Reading {} can start now.").format(_name(groups[Start.NOW]))
+        sentences = [
+            self._describe_delay(start, _format_domains(domains_by_start[start]))
+            for start in _DELAY_TEMPLATES
+            if domains_by_start[start]
+        ]
+        if domains_by_start[Start.NOW]:
+            starting = _("Reading {} can start now.").format(
+                _format_domains(domains_by_start[Start.NOW])
+            )
             sentences.insert(0, starting if sentences else _("Reading can start now."))
-            sentences += [] if is_brief else self._describe_intervals(after)
+            sentences += [] if is_brief else self._describe_intervals(shares_after)
         if Start.AFTER_RENEWAL in starts.values() and not is_brief:
             sentences.append(_("A check that waits will slow your watches in the next period."))
         return " ".join(sentences)
 
     def explain_waiting(self) -> dict[str, str]:
-        """Return why each partly read domain waits and what helps, by name."""
+        """Map each partly read domain to a sentence on why it is waiting and what would help."""
         starts = self._forecast(())[0]
         reasons = dict.fromkeys(starts, _("The rest of its ads is read next."))
         for check in self.unagreed:
@@ -70,45 +81,51 @@ class Outlook:
             reasons[name] = _("The rest of its ads is read once you agree in your inbox.")
             starts[name] = self._forecast([check])[0][name]
             if starts[name] is Start.AFTER_RENEWAL:
-                words = _("Agree in your inbox, and the rest of its ads can be read after {}.")
-                reasons[name], starts[name] = words.format(self._renewal), Start.NOW
-        blocked = {name: start for name, start in starts.items() if start in _STARTS}
-        return reasons | {name: self._say(start, _("its ads")) for name, start in blocked.items()}
+                template = _("Agree in your inbox, and the rest of its ads can be read after {}.")
+                reasons[name], starts[name] = template.format(self._renewal_text), Start.NOW
+        blocked = {name: start for name, start in starts.items() if start in _DELAY_TEMPLATES}
+        return reasons | {
+            name: self._describe_delay(start, _("its ads")) for name, start in blocked.items()
+        }
 
     @property
-    def _renewal(self) -> str:
+    def _renewal_text(self) -> str:
+        """The words that follow "until" or "after", such as "searches are added"."""
         if self.quota.renews_on:
             return _("the plan renews on {}").format(day(self.quota.renews_on))
         return day(self.quota.ends_at) if self.quota.per_month else _("searches are added")
 
     def _forecast(self, checks: Sequence[FirstCheck]) -> tuple[dict[str, Start], DomainShares]:
-        rests = {check.domain.name: check.rest for check in (*self.agreed, *checks)}
-        return forecast_first_checks(self.shares, rests, self.per_day)
+        """Return each domain's start and the remaining shares, were `checks` agreed to as well."""
+        costs = {check.domain.name: check.rest for check in (*self.agreed, *checks)}
+        return forecast_first_checks(self.shares, costs, self.per_day)
 
-    def _say(self, start: Start, names: str) -> str:
-        return _STARTS[start].format(names=names, renewal=self._renewal)
+    def _describe_delay(self, start: Start, names: str) -> str:
+        return _DELAY_TEMPLATES[start].format(names=names, renewal=self._renewal_text)
 
     def _describe_intervals(self, shares: DomainShares) -> list[str]:
         too_large = sorted(shares.too_large() - {NAME_SEARCHES})
         shares = shares.with_costs(dict.fromkeys(too_large, 1))
-        intervals, factors = _intervals(shares), shares.stretch_by_domain()
+        intervals, factors = _interval_days(shares), shares.stretch_by_domain()
         checked = [
             days for name, days in intervals.items() if days < shares.days or factors[name] == 1
         ]
-        now = describe_intervals(checked) if checked else ""
+        frequency = describe_intervals(checked) if checked else ""
         if not checked:
-            words = _("Your watches must then wait until {renewal}.")
+            template = _("Your watches must then wait until {renewal}.")
         elif len(checked) < len(intervals):
-            words = _(
+            template = _(
                 "Some of your watches are then checked {now}, and the others must wait until"
                 " {renewal}."
             )
         else:
-            words = _("Your watches are then checked {now} until {renewal}.")
-        sentences = [words.format(now=now, renewal=self._renewal)]
+            template = _("Your watches are then checked {now} until {renewal}.")
+        sentences = [template.format(now=frequency, renewal=self._renewal_text)]
         if too_large:
-            words = _("Those checks read only the newest 100 ads of {}: your share allows no more.")
-            sentences.append(words.format(_name(list(map(DomainName, too_large)))))
+            template = _(
+                "Those checks read only the newest 100 ads of {}: your share allows no more."
+            )
+            sentences.append(template.format(_format_domains(list(map(DomainName, too_large)))))
         return sentences
 
 
@@ -120,7 +137,7 @@ def read_outlook(
     *,
     clients: Collection[DomainName] = (),
 ) -> Outlook | None:
-    """Return a person's outlook, as if the person watched some more domains too.
+    """Return a user's outlook, as if the user also watched `rivals` and `clients`.
 
     Return None without a known plan, or without any watch. `every` is the interval of watches.
     """
@@ -128,14 +145,16 @@ def read_outlook(
     if (quota := pace.quota) is None or quota.ends_at is None:
         return None
     demands = read_domain_demands(connection, every, quota)
-    own = demands.setdefault(user_id, {})
-    partly_read = [name for name, demand in own.items() if demand.is_partly_read]
-    own_names, days = set(map(str, clients)), (every or DAY) / DAY
-    for name, size in read_sizes(connection, {*map(str, rivals), *own_names} - own.keys()).items():
-        own[name] = Demand(
-            1 / days / MEAN_SPREAD, size.short_requests, days, is_own=name in own_names
+    user_demands = demands.setdefault(user_id, {})
+    partly_read = [name for name, demand in user_demands.items() if demand.is_partly_read]
+    client_names, days = set(map(str, clients)), (every or DAY) / DAY
+    for name, size in read_sizes(
+        connection, {*map(str, rivals), *client_names} - user_demands.keys()
+    ).items():
+        user_demands[name] = Demand(
+            1 / days / MEAN_SPREAD, size.short_requests, days, is_own=name in client_names
         )
-    if not own:
+    if not user_demands:
         return None
     shares = read_shares(connection, demands, pace, quota).for_first_check(user_id, quota.days_left)
     checks = read_first_checks(connection, partly_read)
@@ -155,16 +174,16 @@ def read_waiting_reasons(
     domains: Collection[DomainName | str],
     every: timedelta | None,
 ) -> Mapping[str, str]:
-    """Return why each of some partly read domains waits and what helps, if a person watches it."""
+    """Return `Outlook.explain_waiting` for the given domains, as far as the user watches them."""
     names = set(map(str, domains))
     if not names or (outlook := read_outlook(connection, user_id, every)) is None:
         return {}
-    asked = [check for check in outlook.unagreed if check.domain.name in names]
-    reasons = replace(outlook, unagreed=asked).explain_waiting()
+    unagreed = [check for check in outlook.unagreed if check.domain.name in names]
+    reasons = replace(outlook, unagreed=unagreed).explain_waiting()
     return {name: reasons[name] for name in names & reasons.keys()}
 
 
-def _intervals(shares: DomainShares) -> dict[str, float]:
+def _interval_days(shares: DomainShares) -> dict[str, float]:
     factors = shares.stretch_by_domain()
     return {
         name: demand.interval_days * (factors[name] * MEAN_SPREAD if factors[name] > 1 else 1)
@@ -182,6 +201,9 @@ def describe_intervals(intervals: Collection[float]) -> str:
     return _("about every {} days").format(longest) if longest > 1 else _("about once a day")
 
 
-def _name(domains: Sequence[DomainName]) -> str:
-    names, more = ", ".join(domain.unicode for domain in domains[:_NAMED]), len(domains[_NAMED:])
+def _format_domains(domains: Sequence[DomainName]) -> str:
+    names, more = (
+        ", ".join(domain.unicode for domain in domains[:_MAX_NAMES]),
+        len(domains[_MAX_NAMES:]),
+    )
     return names + _(" and {} more").format(number(more)) if more else names

@@ -1,9 +1,10 @@
-"""Each person's share of a provider's plan, which holds for watches, lists and alerts alike.
+"""Divide a provider's plan of paid searches among users' watches, lists and brand alerts.
 
-Each person is assured of what their checks need, up to an equal part of the period's automatic
-searches, and the rest is spare. An agreed first check that can start reserves its price, the oldest
-agreement first. The meter enforces each person's part, `domain_shares` divides it among the
-person's domains, and `turns` decides which checks start.
+The scheduler calls this in every round. Each user is guaranteed what their checks need, up to an
+equal part of the billing period's automatic searches; the remainder is *spare*. A domain's first
+check reads all its ads. If the user has agreed to it and it can start, its cost is reserved, oldest
+agreement first. `fetching.permits.meter` enforces each user's share, `domain_shares` divides it
+among the user's domains, and `turns` decides which checks start.
 """
 
 import json
@@ -41,22 +42,22 @@ from ppcfetch.tracking.shares.share import (
 )
 from ppcfetch.tracking.shares.turns import Turns, UnderWay
 
-_ROUNDING = 1e-6
+_EPSILON = 1e-6
 
 _Demands = Mapping[int, Mapping[str, Demand]]
 
-_NOTE_SHARES = text("""
+_STORE_SHARES = text("""
 INSERT INTO facts (name, value) VALUES ('shares', :shares)
 ON CONFLICT (name) DO UPDATE SET value = excluded.value WHERE facts.value <> excluded.value
 """)
 
-_AUTOMATIC_SEARCHES = text("""
+_SUM_USED_SEARCHES = text("""
 SELECT user_id, sum(searches) FROM spending
 WHERE purpose = 'automatic' AND user_id IS NOT NULL AND sent_at BETWEEN :began AND :now
 GROUP BY user_id
 """)
 
-_RUNNING_FULL_CHECKS = text("""
+_SUM_FULL_CHECK_PAGES_LEFT = text("""
 SELECT CAST(coalesce(sum(greatest(sizes.ads / 100 - jobs.pages, 0)), 0) AS bigint)
 FROM fetches JOIN jobs ON jobs.id = job_id
 JOIN check_sizes sizes ON sizes.domain = fetches.domain
@@ -64,7 +65,7 @@ WHERE fetches.state = 'active' AND reason = 'schedule' AND fetches.kind = 'full'
     AND payer IS NULL
 """)
 
-_UNDER_WAY = text("""
+_SELECT_LARGE_CHECKS = text("""
 SELECT asked_by, CAST(sum(max_searches - searches) AS bigint), bool_or(
     checked_at IS NULL AND attempts = 0 AND (wait_reason = ANY(CAST(:limits AS text[]))) IS NOT true
 )
@@ -74,7 +75,7 @@ WHERE fetches.state = 'active' AND reason = 'schedule' AND payer IS NULL
 GROUP BY asked_by
 """)
 
-_STRETCH = text("""
+_SELECT_NAME_STRETCH = text("""
 SELECT CAST(coalesce(CAST(value AS jsonb) ->> :names, CAST(value AS jsonb) ->> :user) AS float8)
 FROM facts, quota WHERE name = 'stretch'
 """)
@@ -82,30 +83,32 @@ FROM facts, quota WHERE name = 'stretch'
 
 @dataclass(frozen=True, slots=True)
 class Shares:
-    """The automatic searches for the rest of a provider's period."""
+    """Users' shares of the automatic searches until the plan renews. Integer keys are user IDs."""
 
     left: Mapping[int, float]
-    """By person, with an equal part of the spare ones."""
+    """Each user's remaining searches, including an equal part of the spare searches."""
     spare: float
-    """What nobody's short checks need."""
+    """The searches that no user's repeated checks need."""
     assured: Mapping[int, float] = field(default_factory=dict)
-    """By person, what is left of an equal part, which the person gets on needing it."""
+    """The searches that each user would still get if all users needed as many as possible."""
     demands: _Demands = field(default_factory=dict)
     slower: Mapping[tuple[int, str], float] = field(default_factory=dict)
-    """The stretch of each domain that is slower than the others of the same person."""
+    """The interval's stretch factor for each domain that is slower than the user's other
+    domains."""
     ordinary: int = ORDINARY_SEARCHES
+    """The most searches that a check may use without consent."""
     renewed: "Shares | None" = None
     """The shares of a whole period."""
     contested: "Shares | None" = None
-    """Without effect."""
+    """Unused; kept for compatibility."""
     too_large: Collection[str] = ()
     """The domains that get only their newest page, because they fit into no watcher's share."""
     under_way: Mapping[int, UnderWay] = field(default_factory=dict)
     used: Mapping[int, int] = field(default_factory=dict)
     needs: Mapping[int, float] = field(default_factory=dict)
-    """By person, the searches of the repeated checks."""
+    """The searches that each user's repeated checks need."""
     reserved: Mapping[int, float] = field(default_factory=dict)
-    """By person, the part of `left` for agreed first checks that can start."""
+    """The part of `left` set aside for agreed first checks that can start."""
     attempts: Sequence[Attempt] = ()
 
     @classmethod
@@ -116,22 +119,22 @@ class Shares:
         used: Mapping[int, int],
         reserved: Mapping[int, float] | None = None,
     ) -> "Shares":
-        """Divide the searches that are left, counting what each person has used or reserved."""
-        needs = {person: needs.get(person, 0) for person in {*needs, *used}}
-        first = {person: (reserved or {}).get(person, 0) for person in needs}
-        taken = {person: used.get(person, 0) + first[person] for person in needs}
-        free = max(left - sum(first.values()), 0)
-        kept = divide_rest(free, needs, taken)
-        equal = divide_rest(free, dict.fromkeys(needs, inf), taken)
-        spare = max(free - sum(kept.values()), 0)
-        own = {person: first[person] + kept[person] + spare / len(kept) for person in needs}
-        assured = {person: first[person] + equal[person] for person in needs}
-        return cls(own, spare, assured, used=used, needs=needs, reserved=first)
+        """Divide the searches that are left, counting what each user has used or reserved."""
+        needs = {user: needs.get(user, 0) for user in {*needs, *used}}
+        reserves = {user: (reserved or {}).get(user, 0) for user in needs}
+        committed = {user: used.get(user, 0) + reserves[user] for user in needs}
+        free = max(left - sum(reserves.values()), 0)
+        granted = divide_rest(free, needs, committed)
+        equal = divide_rest(free, dict.fromkeys(needs, inf), committed)
+        spare = max(free - sum(granted.values()), 0)
+        totals = {user: reserves[user] + granted[user] + spare / len(granted) for user in needs}
+        assured = {user: reserves[user] + equal[user] for user in needs}
+        return cls(totals, spare, assured, used=used, needs=needs, reserved=reserves)
 
     @property
     def used_up(self) -> list[int]:
-        """The people who have no search left."""
-        return [person for person, left in self.left.items() if not _whole(left)]
+        """The IDs of the users who have no search left."""
+        return [user for user, searches in self.left.items() if not _round_up(searches)]
 
     def choose(
         self,
@@ -143,109 +146,113 @@ class Shares:
         stopped: Sequence[Due] = (),
         per_day: int | None = None,
     ) -> list[Due]:
-        """Return the checks that start or go on now: agreed first checks, then repeated ones.
+        """Return the checks that start or continue now: agreed first checks, then repeated ones.
 
         `stopped` has each stopped check once for everybody who wants its domain now, and `per_day`
-        is each person's daily allowance.
+        is each user's daily allowance.
         """
-        turns = self._read_turns(connection, days_left)
-        held = {person: own.held_back for person, own in turns.items()}
-        note_held_back(connection, [*self.used_up, *filter(held.get, held)], per_day)
-        waiting = [watch_key(person, name) for person, names in held.items() for name in names]
+        budgets = self._read_budgets(connection, days_left)
+        deferred = {user: budget.held_back for user, budget in budgets.items()}
+        note_held_back(connection, [*self.used_up, *filter(deferred.get, deferred)], per_day)
+        waiting = [watch_key(user, name) for user, names in deferred.items() for name in names]
         read = partial(read_due, waiting=waiting) if waiting else read_due
         due = [*stopped, *read(without=self.used_up)]
         if not due:
             return due
         sizes = read_sizes(connection, {check.domain.name for check in due})
-        spare = self.spare - connection.execute(_RUNNING_FULL_CHECKS).scalar_one()
+        spare = self.spare - connection.execute(_SUM_FULL_CHECK_PAGES_LEFT).scalar_one()
         queued = {check.domain: check for check in due if not check.requests}
-        chosen: dict[DomainName, Due] = {}
+        selected: dict[DomainName, Due] = {}
         agreed = defaultdict[int, list[Due]](list)
         for check in stopped:
             if check.may_continue and sizes[check.domain.name].checked_at is None:
                 agreed[check.user_id].append(check)
-        for person in filter(turns.get, agreed):
-            room = Room(spare, allowance=checks_left(connection, person, per_day), per_day=per_day)
-            own = [check for check in agreed[person] if check.domain not in chosen]
-            shares = self.for_first_check(person, days_left)
-            if first := turns[person].start_first_check(own, sizes, shares, room):
-                chosen[first.domain], spare = first, spare - first.requests
+        for user in filter(budgets.get, agreed):
+            room = Room(spare, allowance=checks_left(connection, user, per_day), per_day=per_day)
+            candidates = [check for check in agreed[user] if check.domain not in selected]
+            shares = self.for_first_check(user, days_left)
+            if first := budgets[user].start_first_check(candidates, sizes, shares, room):
+                selected[first.domain], spare = first, spare - first.requests
         for check in due:
-            person, name = check.user_id, check.domain.name
-            if not check.requests or check.domain in chosen or person not in turns:
+            user, name = check.user_id, check.domain.name
+            if not check.requests or check.domain in selected or user not in budgets:
                 continue
-            allowance = checks_left(connection, person, per_day) if check.stopped else None
-            room, fit = Room(spare, self.left[person], allowance, per_day), turns[person].fit
+            allowance = checks_left(connection, user, per_day) if check.stopped else None
+            room, fit = Room(spare, self.left[user], allowance, per_day), budgets[user].fit
             if fitted := fit(check, sizes[name], reach, room, is_too_large=name in self.too_large):
                 spare -= max(fitted.requests - sizes[name].short_requests, 0)
-                chosen[check.domain] = fitted
-        return list((queued | chosen).values())
+                selected[check.domain] = fitted
+        return list((queued | selected).values())
 
     def of_domains(self, person: int, days_left: float, spare: float) -> DomainShares:
-        """Return a person's domains with the most that they can get, while so much is `spare`."""
-        own = self.left[person] - self.spare / len(self.left)
-        most = max(own + max(spare, 0), self.assured.get(person, 0))
+        """Return a user's `DomainShares`, assuming that the user gets all `spare` searches."""
+        without_spare = self.left[person] - self.spare / len(self.left)
+        limit = max(without_spare + max(spare, 0), self.assured.get(person, 0))
         demands = self.demands.get(person, {})
         renewed = self.renewed if demands else None
-        whole = renewed.of_domains(person, PERIOD_DAYS, renewed.spare).searches if renewed else 0
+        monthly = renewed.of_domains(person, PERIOD_DAYS, renewed.spare).searches if renewed else 0
         has_agreed = any(demand.had_first_check for demand in demands.values())
-        return DomainShares(demands, most, days_left, self.ordinary, max(whole, most), has_agreed)
+        return DomainShares(
+            demands, limit, days_left, self.ordinary, max(monthly, limit), has_agreed
+        )
 
     def for_first_check(self, person: int, days_left: float) -> DomainShares:
-        """Return a person's domains with all that is neither assured to others nor reserved."""
-        most = self.most_for(person)
-        whole = self.renewed.most_for(person) if self.renewed else 0
-        return replace(self.of_domains(person, days_left, 0), searches=most, whole=max(whole, most))
+        """Return a user's `DomainShares` with all searches not assured or reserved to others."""
+        limit = self.most_for(person)
+        monthly = self.renewed.most_for(person) if self.renewed else 0
+        return replace(
+            self.of_domains(person, days_left, 0), searches=limit, whole=max(monthly, limit)
+        )
 
     def most_for(self, person: int) -> float:
-        """Return the searches that a person gets on needing all that there are."""
-        left, needs = sum(self.left.values()), {**self.needs, person: inf}
-        return self.divide(left, needs, self.used, self.reserved).left[person] + _ROUNDING
+        """Return the searches that a user would get with unlimited demand."""
+        remaining, needs = sum(self.left.values()), {**self.needs, person: inf}
+        return self.divide(remaining, needs, self.used, self.reserved).left[person] + _EPSILON
 
-    def _read_turns(self, connection: Connection, days_left: float) -> dict[int, Turns]:
+    def _read_budgets(self, connection: Connection, days_left: float) -> dict[int, Turns]:
         spent = Counter[int]()
         for row in connection.execute(SPENT):
             spent[row.asked_by] += row.requests if timedelta(minutes=row.minutes_ago) < DAY else 0
         return {
-            person: Turns(
-                self.of_domains(person, days_left, self.spare),
-                self.under_way.get(person, UnderWay()),
-                per_day=(self.left[person] + self.spare) / days_left,
-                spent_today=spent[person],
+            user: Turns(
+                self.of_domains(user, days_left, self.spare),
+                self.under_way.get(user, UnderWay()),
+                per_day=(self.left[user] + self.spare) / days_left,
+                spent_today=spent[user],
             )
-            for person in self.left.keys() - self.used_up
+            for user in self.left.keys() - self.used_up
         }
 
 
 def read_shares(connection: Connection, demands: _Demands, pace: Pace, quota: Quota) -> Shares:
-    """Return each person's share of a provider's plan, given everybody's demands."""
+    """Return each user's share of a provider's plan, given everybody's demands."""
     days, ordinary = quota.days_left, read_ordinary_searches(connection)
     period = {"began": quota.began_at, "now": quota.now}
-    used = {row[0]: row[1] for row in connection.execute(_AUTOMATIC_SEARCHES, period)}
-    rows = connection.execute(_UNDER_WAY, {"ordinary": ordinary, "limits": LIMIT_CODES})
-    under_way = {person: UnderWay(*figures) for person, *figures in rows}
-    left = share_of(pace) * days
+    used = {row[0]: row[1] for row in connection.execute(_SUM_USED_SEARCHES, period)}
+    rows = connection.execute(_SELECT_LARGE_CHECKS, {"ordinary": ordinary, "limits": LIMIT_CODES})
+    under_way = {user: UnderWay(*fields) for user, *fields in rows}
+    remaining = share_of(pace) * days
 
     def divide_for(demands: _Demands) -> Shares:
         renewed = Shares.divide(quota.automatic_per_month, _needs(demands, PERIOD_DAYS), {})
-        divided = Shares.divide(left, _needs(demands, days), used)
+        divided = Shares.divide(remaining, _needs(demands, days), used)
         return replace(divided, demands=demands, ordinary=ordinary, renewed=renewed)
 
     too_large = _too_large_for_all(divide_for(demands), days)
     shares = divide_for(_with_newest_page(demands, too_large))
     attempts = read_attempts(connection)
     shares = replace(shares, too_large=too_large, under_way=under_way, attempts=attempts)
-    reserved, regular_costs = _reserve(shares, days, read_daily_allowance(connection))
+    reserved, regular_costs = _reserve_first_checks(shares, days, read_daily_allowance(connection))
     if regular_costs and shares.renewed:
         # A first check that waits for the renewal must fit beside the domains read by then.
         later = _with_costs(demands, regular_costs)
         later = _with_newest_page(later, _too_large_for_all(divide_for(later), days))
         shares = replace(shares, renewed=replace(shares.renewed, needs=_needs(later, PERIOD_DAYS)))
     needs = dict(shares.needs)
-    for person in under_way.keys() & needs.keys():
-        if under_way[person].has_first_check:  # It may need more than its price.
-            needs[person] += max(under_way[person].searches - reserved.get(person, 0), 0)
-    final = Shares.divide(left, needs, used, reserved)
+    for user in under_way.keys() & needs.keys():
+        if under_way[user].has_first_check:  # It may need more than its price.
+            needs[user] += max(under_way[user].searches - reserved.get(user, 0), 0)
+    final = Shares.divide(remaining, needs, used, reserved)
     return replace(
         shares, left=final.left, spare=final.spare, assured=final.assured, reserved=reserved
     )
@@ -253,16 +260,17 @@ def read_shares(connection: Connection, demands: _Demands, pace: Pace, quota: Qu
 
 def _needs(demands: _Demands, days: float) -> dict[int, float]:
     return {
-        person: sum(demand.need(days) for demand in own.values()) for person, own in demands.items()
+        user: sum(demand.need(days) for demand in by_domain.values())
+        for user, by_domain in demands.items()
     }
 
 
-def _reserve(
+def _reserve_first_checks(
     shares: Shares, days: float, per_day: int | None
 ) -> tuple[dict[int, float], dict[str, int]]:
-    """Return the price of each person's first checks that run, or that fit after the older ones.
+    """Reserve searches for first checks that are running, or that fit after older agreements.
 
-    Also return what a repeated check of each of those domains will cost.
+    Return the reserved searches by user, and the cost of a later repeated check by domain.
     """
     attempts = [
         attempt
@@ -277,47 +285,47 @@ def _reserve(
             free = sum(shares.left.values()) - sum(reserved.values())
             reserved[attempt.user_id] += min(attempt.check.rest.now, running.searches, free)
             payers[attempt.check.domain.name] = attempt.user_id
-    rests = defaultdict[int, dict[str, Rest]](dict)
-    for person, own in groupby(attempts, lambda attempt: attempt.user_id):
-        agreed = rests[person] | {attempt.check.domain.name: attempt.check.rest for attempt in own}
-        rests[person] = {
-            name: agreed[name] for name in agreed if payers.get(name) in {person, None}
-        }
-        before = replace(shares, reserved=reserved).for_first_check(person, days)
-        starts, after = forecast_first_checks(before, rests[person], per_day)
-        reserved[person] = max(reserved[person], before.searches - after.searches)
-        payers |= {name: person for name, start in starts.items() if start is Start.NOW}
-    return dict(reserved), {name: rests[person][name].regular for name, person in payers.items()}
+    costs = defaultdict[int, dict[str, Rest]](dict)
+    for user, group in groupby(attempts, lambda attempt: attempt.user_id):
+        agreed = costs[user] | {attempt.check.domain.name: attempt.check.rest for attempt in group}
+        costs[user] = {name: agreed[name] for name in agreed if payers.get(name) in {user, None}}
+        before = replace(shares, reserved=reserved).for_first_check(user, days)
+        starts, after = forecast_first_checks(before, costs[user], per_day)
+        reserved[user] = max(reserved[user], before.searches - after.searches)
+        payers |= {name: user for name, start in starts.items() if start is Start.NOW}
+    return dict(reserved), {name: costs[user][name].regular for name, user in payers.items()}
 
 
 def note_billed_stretch(connection: Connection, every: timedelta | None, pace: Pace) -> Shares:
-    """Store each person's share of a provider's plan, and which rhythms it stretches."""
+    """Compute and store users' shares, and the factors that stretch their check intervals."""
     if (quota := pace.quota) is None:
         return Shares({}, inf)
     shares = read_shares(connection, read_domain_demands(connection, every, quota), pace, quota)
-    found, slower = dict[int, float](), dict[tuple[int, str], float]()
-    for person in shares.demands:
-        own = shares.of_domains(person, quota.days_left, shares.spare)
-        factors = own.stretch_by_domain()
-        if not _whole(shares.left[person]):  # A watch that is usually on time has then stopped.
-            usual = own.renewed.stretch_by_domain()
+    user_factors, slower = dict[int, float](), dict[tuple[int, str], float]()
+    for user in shares.demands:
+        user_shares = shares.of_domains(user, quota.days_left, shares.spare)
+        factors = user_shares.stretch_by_domain()
+        if not _round_up(shares.left[user]):  # A watch that is usually on time has then stopped.
+            usual = user_shares.renewed.stretch_by_domain()
             factors = {name: factor if usual[name] > 1 else 1 for name, factor in factors.items()}
-        least = min(factors.values())
-        found |= {person: least} if least > 1 else {}
-        slower |= {(person, name): factor for name, factor in factors.items() if factor > least}
-    limits = {one: shares.used.get(one, 0) + _whole(left) for one, left in shares.left.items()}
-    store_stretches(connection, found, slower)
-    connection.execute(_NOTE_SHARES, {"shares": json.dumps(limits, sort_keys=True)})
+        lowest = min(factors.values())
+        user_factors |= {user: lowest} if lowest > 1 else {}
+        slower |= {(user, name): factor for name, factor in factors.items() if factor > lowest}
+    limits = {
+        user: shares.used.get(user, 0) + _round_up(unspent) for user, unspent in shares.left.items()
+    }
+    store_stretches(connection, user_factors, slower)
+    connection.execute(_STORE_SHARES, {"shares": json.dumps(limits, sort_keys=True)})
     return replace(shares, slower=slower)
 
 
 def _too_large_for_all(shares: Shares, days: float) -> set[str]:
-    """Return the domains above an ordinary look-up whose check fits into no watcher's share."""
+    """Return the domains whose check exceeds both `ordinary` and every watcher's share."""
     large, affordable = set[str](), set[str]()
-    for person, own in shares.demands.items():
-        if names := {name for name, one in own.items() if one.cost > shares.ordinary}:
+    for user, by_domain in shares.demands.items():
+        if names := {name for name, demand in by_domain.items() if demand.cost > shares.ordinary}:
             large |= names
-            affordable |= names - shares.of_domains(person, days, shares.spare).too_large()
+            affordable |= names - shares.of_domains(user, days, shares.spare).too_large()
     return large - affordable
 
 
@@ -327,19 +335,19 @@ def _with_newest_page(demands: _Demands, domains: Collection[str]) -> _Demands:
 
 def _with_costs(demands: _Demands, costs: Mapping[str, int]) -> _Demands:
     return {
-        person: {
+        user: {
             name: replace(demand, cost=costs[name]) if name in costs else demand
-            for name, demand in own.items()
+            for name, demand in by_domain.items()
         }
-        for person, own in demands.items()
+        for user, by_domain in demands.items()
     }
 
 
-def _whole(searches: float) -> int:
-    return ceil(searches - _ROUNDING)
+def _round_up(searches: float) -> int:
+    return ceil(searches - _EPSILON)
 
 
 def read_billed_stretch(connection: Connection, user_id: int) -> float:
-    """Return by how much a provider's plan slows a person's searches by name; 1 without one."""
+    """Return the factor by which the plan slows a user's name searches; 1 without a plan."""
     keys = {"user": str(user_id), "names": watch_key(user_id, NAME_SEARCHES)}
-    return connection.scalar(_STRETCH, keys) or 1.0
+    return connection.scalar(_SELECT_NAME_STRETCH, keys) or 1.0

@@ -1,10 +1,9 @@
-"""Divide the requests that automatic checks may send among the people who want those checks.
+"""Divide the requests available for automatic checks of domains fairly among users.
 
-Everybody gets an equal part, and what some do not need goes to the others. Whoever needs more is
-checked less often: their rhythm is stretched. `debts` applies this to the archive's pace, and
-`plan_share` to a provider's plan.
-
-Watches get only a quarter of the pace, so that they neither slow look-ups nor provoke a block.
+Each user gets an equal *share*, and what one user does not need goes to the others. A user who
+needs more has their check intervals multiplied by a *stretch factor*: needing 800 requests with a
+share of 400 turns one day into two. `debts` applies this to the ad archive's rate limit (its
+*pace*), and `plan_share` to a provider's plan of paid searches.
 """
 
 import json
@@ -22,24 +21,25 @@ from ppcfetch.fetching.refresh.fetch import Fetch
 
 DAY = timedelta(days=1)
 MEAN_SPREAD = 1.125
-"""How much longer than its rhythm the time between two checks is on average."""
+"""The mean factor by which jitter (0 to 25%) lengthens a check interval."""
 SHARE = 0.25
+"""The fraction of the pace for watches. More could slow look-ups or get the site blocked."""
 _MAX_STRETCH = 365.0
 
 _Key = TypeVar("_Key")
 
-_STRETCHES = "(SELECT CAST(value AS jsonb) FROM facts WHERE name = 'stretch')"
+_FACTORS_SQL = "(SELECT CAST(value AS jsonb) FROM facts WHERE name = 'stretch')"
 
-_NOTE_HELD = text("""
+_STORE_DEFERRED_USERS = text("""
 INSERT INTO facts (name, value) VALUES ('held back', :held)
 ON CONFLICT (name) DO UPDATE SET value = excluded.value WHERE facts.value <> excluded.value
 """)
 
-_PER_DAY = text("""
+_SELECT_DAILY_ALLOWANCE = text("""
 SELECT CAST(CAST(value AS jsonb) ->> 'per_day' AS int) FROM facts WHERE name = 'held back'
 """)
 
-_NOTE = text("""
+_STORE_STRETCHES = text("""
 INSERT INTO facts (name, value) SELECT 'stretch', CAST(:stretch AS text)
 WHERE CAST(:stretch AS text) <> coalesce((SELECT value FROM facts WHERE name = 'stretch'), '{}')
 ON CONFLICT (name) DO UPDATE SET value = excluded.value
@@ -48,25 +48,26 @@ ON CONFLICT (name) DO UPDATE SET value = excluded.value
 
 @dataclass(frozen=True, slots=True)
 class Due:
-    """A domain that is due, for a person who wants it."""
+    """A domain that is due for a check on a user's behalf, and how that check may run."""
 
     domain: DomainName
     user_id: int
     requests: int = 1
-    """What it adds to the queue: nothing if it already waits there for somebody else."""
+    """The expected number of requests; 0 if the check is already queued for another user."""
     postpones_full: bool = False
+    """Whether only recent ads are checked although a full check is due."""
     ceiling: int | None = None
-    """The most requests that the check may send; None for those of any unattended check."""
+    """The most requests that the check may send; None for the default of automatic checks."""
     stopped: Fetch | None = None
     """The check to continue, in place of a new one."""
     was_continued: bool = False
-    """Without effect."""
+    """Unused; kept for compatibility."""
     may_continue: bool = True
-    """False if the domain has had its continuation in this interval, or lacks an agreement."""
+    """False if a check was already continued in this interval, or the user's consent is missing."""
     may_replace: bool = True
     """False if a new check would repeat what the stopped one has read within this interval."""
     is_first_stop: bool = True
-    """Without effect."""
+    """Unused; kept for compatibility."""
     replaces: Fetch | None = None
     """The stopped check that the new one takes the place of."""
     is_newest_page: bool = False
@@ -74,53 +75,56 @@ class Due:
 
 
 def share_of(pace: Pace) -> float:
-    """Return the requests a day that watches may use; with a provider, lists and alerts too."""
+    """Return the daily requests for all watches; with a provider, for lists and alerts too."""
     by_rate = pace.per_second * DAY.total_seconds() if pace.per_second else inf
-    most = min(by_rate, pace.per_day or inf)
-    return min(pace.quota.automatic_per_day, most) if pace.quota else SHARE * most
+    daily_limit = min(by_rate, pace.per_day or inf)
+    return min(pace.quota.automatic_per_day, daily_limit) if pace.quota else SHARE * daily_limit
 
 
 def stretches(demands: Mapping[_Key, float], share: float) -> Mapping[_Key, float]:
-    """Return by how much to stretch whose rhythm, so that all demands fit into the share."""
+    """Return the stretch factor of each demand that exceeds its fair part of the total `share`."""
     return {
-        person: round_stretch(demands[person] / part if part else inf)
-        for person, part in divide(demands, share).items()
-        if demands[person] > part
+        key: round_stretch(demands[key] / part if part else inf)
+        for key, part in divide(demands, share).items()
+        if demands[key] > part
     }
 
 
 def round_stretch(factor: float) -> float:
-    """Return a factor in whole quarters from 1 on, so that an interval seldom changes."""
+    """Round a factor up to a multiple of 0.25, from 1 to 365, so that intervals seldom change."""
     return max(ceil(min(factor, _MAX_STRETCH) * 4) / 4, 1)
 
 
 def divide(
     demands: Mapping[_Key, float], total: float, weights: Mapping[_Key, float] | None = None
 ) -> dict[_Key, float]:
-    """Divide a total equally or by `weights`. What some do not need goes to the others."""
+    """Divide a total equally or by `weights`, giving no key more than its demand.
+
+    For example, demands of 10, 80 and 200 get 10, 45 and 45 of a total of 100.
+    """
     weight_of = weights or dict.fromkeys(demands, 1.0)
-    parts, weight = {}, sum(weight_of[key] for key in demands)
+    parts, weight_left = {}, sum(weight_of[key] for key in demands)
     for key in sorted(demands, key=lambda key: demands[key] / weight_of[key]):
-        parts[key] = min(demands[key], total * weight_of[key] / weight, total)
-        total, weight = total - parts[key], weight - weight_of[key]
+        parts[key] = min(demands[key], total * weight_of[key] / weight_left, total)
+        total, weight_left = total - parts[key], weight_left - weight_of[key]
     return parts
 
 
 def divide_rest(
     left: float, needs: Mapping[int, float], used: Mapping[int, float]
 ) -> dict[int, float]:
-    """Divide what is `left`, so that people's totals with what they have `used` become equal.
+    """Divide the requests `left` by user ID, evening out totals that include those already `used`.
 
-    Nobody gets more than they need, and whoever has used more than the others can reach gets none.
+    No user gets more than they need. A user who has already exceeded the even total gets nothing.
     """
-    spent = {person: used.get(person, 0) for person in needs}
+    spent = {user: used.get(user, 0) for user in needs}
     while True:
-        totals = {person: needs[person] + spent[person] for person in spent}
+        totals = {user: needs[user] + spent[user] for user in spent}
         parts = divide(totals, left + sum(spent.values()))
-        within = {person: spent[person] for person in spent if spent[person] <= parts[person]}
-        if len(within) == len(spent):
-            return {person: parts.get(person, 0) - spent.get(person, 0) for person in needs}
-        spent = within
+        eligible = {user: spent[user] for user in spent if spent[user] <= parts[user]}
+        if len(eligible) == len(spent):
+            return {user: parts.get(user, 0) - spent.get(user, 0) for user in needs}
+        spent = eligible
 
 
 def store_stretches(
@@ -128,38 +132,38 @@ def store_stretches(
     found: Mapping[int, float],
     by_domain: Mapping[tuple[int, str], float] | None = None,
 ) -> None:
-    """Store whose rhythm is stretched by how much, for the rule in `due` and for pages.
+    """Store the stretch factors, from which `watches.due` and pages compute intervals.
 
-    `by_domain` has the domains that are slower than the others of the same person.
+    `found` maps user IDs to factors. `by_domain` overrides them for a user's slower domains.
     """
-    factors = {str(person): factor for person, factor in found.items()}
+    factors = {str(user_id): factor for user_id, factor in found.items()}
     factors |= {watch_key(*watch): factor for watch, factor in (by_domain or {}).items()}
-    connection.execute(_NOTE, {"stretch": json.dumps(factors, sort_keys=True)})
+    connection.execute(_STORE_STRETCHES, {"stretch": json.dumps(factors, sort_keys=True)})
 
 
 def stretch_of(person: str, every: str, domain: str = "NULL") -> str:
-    """Return SQL for the factor by which a share stretches a rhythm, which is null for a watch.
+    """Return SQL for a stored stretch factor. The arguments are SQL too.
 
-    That of watches can always be stretched, and with a provider any other too. There a large
-    domain has a factor of its own.
+    `every` is a list's or alert's interval, or null for a watch. Without a provider only watches
+    are stretched. With one, any interval can be, and a large domain has its own factor.
     """
     return f"""coalesce(CASE WHEN {every} IS NULL OR EXISTS (SELECT FROM quota) THEN CAST(coalesce(
-        {_STRETCHES} ->> ({person} || ' ' || {domain}), {_STRETCHES} ->> CAST({person} AS text)
+        {_FACTORS_SQL} ->> ({person} || ' ' || {domain}), {_FACTORS_SQL} ->> CAST({person} AS text)
     ) AS float8) END, 1)"""
 
 
 def note_held_back(connection: Connection, people: Collection[int], per_day: int | None) -> None:
-    """Store who has used their share for now, and the daily allowance that the schedule keeps."""
-    held = {"people": sorted(set(people)), "per_day": per_day}
-    connection.execute(_NOTE_HELD, {"held": json.dumps(held)})
+    """Store which users have used their share for now, and the scheduler's daily allowance."""
+    deferred = {"people": sorted(set(people)), "per_day": per_day}
+    connection.execute(_STORE_DEFERRED_USERS, {"held": json.dumps(deferred)})
 
 
 def read_daily_allowance(connection: Connection) -> int | None:
-    """Return the daily allowance that the schedule has last kept to, if there is one."""
-    per_day: int | None = connection.scalar(_PER_DAY)
+    """Return the daily requests per user that the scheduler last allowed; None if unlimited."""
+    per_day: int | None = connection.scalar(_SELECT_DAILY_ALLOWANCE)
     return per_day
 
 
 def watch_key(user_id: int, domain: str) -> str:
-    """Return the key of one person's domain in a JSON object, such as the stored stretches."""
+    """Return the key of one user's domain in a JSON object, such as the stored stretches."""
     return f"{user_id} {domain}"

@@ -1,4 +1,9 @@
-"""Decide which of one person's due checks start in a sweep, on a provider's plan."""
+"""Decide which of one user's due checks start in a sweep (one round of the scheduler).
+
+`plan_share` calls this to spread the user's share of a provider's paid searches over time. A *first
+check* downloads all of a domain's ads once the user has agreed to its cost; *repeated checks* keep
+the domain up to date afterwards.
+"""
 
 from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
@@ -19,95 +24,96 @@ from ppcfetch.tracking.shares.share import Due
 
 @dataclass(frozen=True, slots=True)
 class UnderWay:
-    """A person's large automatic checks that have not ended."""
+    """A summary of a user's large automatic checks that are in progress."""
 
     searches: int = 0
-    """What those checks may still use."""
+    """The searches that those checks may still use."""
     has_first_check: bool = False
     """Whether one of them is a first check that is neither backing off nor at a limit."""
 
 
 class Turns:
-    """One person's searches during a sweep.
+    """Tracks one user's search budget during a sweep.
 
-    A backlog is worked off a day's part at a time. A dearer check has been saved up for over days,
-    so its searches hold back no cheaper one.
+    A backlog is worked off at `per_day` searches a day. Spending is grouped by the cost of a check:
+    an expensive check was saved up for over days, so it must not delay cheaper checks.
     """
 
     def __init__(
         self, shares: DomainShares, under_way: UnderWay, *, per_day: float, spent_today: int
     ) -> None:
-        self._shares, self._under_way, self._per_day = shares, under_way, per_day
-        self._rooms, self._waiting = shares.room_by_domain(), shares.waiting()
-        self._taken = under_way.searches if under_way.has_first_check else 0
+        self._shares, self._running, self._per_day = shares, under_way, per_day
+        self._limits, self._waiting = shares.room_by_domain(), shares.waiting()
+        self._reserved = under_way.searches if under_way.has_first_check else 0
         self._spent_by_cost = Counter[int]()
+        # Count at most one check per expensive domain. All other spending counts under cost 1.
         for demand in shares.demands.values():
             if demand.cost > 1 or demand.had_first_check:
-                paced = min(demand.used_today, spent_today)
-                self._spent_by_cost[demand.cost] += min(paced, demand.cost)
-                spent_today -= paced
+                domain_spent = min(demand.used_today, spent_today)
+                self._spent_by_cost[demand.cost] += min(domain_spent, demand.cost)
+                spent_today -= domain_spent
         self._spent_by_cost[1] += spent_today
 
     @property
     def held_back(self) -> Collection[str]:
         """The domains that get no repeated check in this sweep."""
-        return [name for name in self._shares.demands if not self._is_turn_of(name)]
+        return [name for name in self._shares.demands if not self._may_check_now(name)]
 
     def start_first_check(
         self, agreed: Sequence[Due], sizes: Mapping[str, Size], shares: DomainShares, room: Room
     ) -> Due | None:
-        """Return the cheapest agreed first check that fits into `shares`, unless one is under way.
+        """Return the cheapest agreed first check that fits; None if none fits or one is running.
 
-        The others that fit keep their cursors and their searches until their turn. A check does
-        not wait until it fits into today's allowance, since repeated checks keep using that.
+        The other checks that fit keep their paging cursors, and their searches are reserved. A
+        check need not fit into what remains of today's allowance, as repeated checks keep using it.
         """
-        started, is_free = None, not self._under_way.has_first_check
+        started, may_start = None, not self._running.has_first_check
         stopped = {due.domain.name: (due, due.stopped) for due in agreed if due.stopped}
-        rests = {name: estimate_first_check(sizes[name], stopped[name][1]) for name in stopped}
-        rooms = rooms_for_first_checks(shares, rests)
-        renewed = rooms_for_first_checks(shares.renewed, rests)
-        for name in sorted(rests, key=lambda name: (rests[name], name)):
-            if rests[name].now > min(rooms[name], room.per_day or inf):
-                fits_later = rests[name].now <= min(renewed[name], room.per_day or inf)
-                if fits_later and keeps_cursor(name, rests[name], shares):
+        costs = {name: estimate_first_check(sizes[name], stopped[name][1]) for name in stopped}
+        limits = rooms_for_first_checks(shares, costs)
+        renewed_limits = rooms_for_first_checks(shares.renewed, costs)
+        for name in sorted(costs, key=lambda name: (costs[name], name)):
+            if costs[name].now > min(limits[name], room.per_day or inf):
+                fits_later = costs[name].now <= min(renewed_limits[name], room.per_day or inf)
+                if fits_later and keeps_cursor(name, costs[name], shares):
                     self._waiting.add(name)
                 continue
-            most = min(rooms[name] - self._under_way.searches, room.per_day or inf)
-            if is_free and room.left_today and rests[name].now <= most:
-                started = continue_within(*stopped[name], sizes[name], rests[name].now, most=most)
-                is_free = False
-            if not is_free:
+            limit = min(limits[name] - self._running.searches, room.per_day or inf)
+            if may_start and room.left_today and costs[name].now <= limit:
+                started = continue_within(*stopped[name], sizes[name], costs[name].now, most=limit)
+                may_start = False
+            if not may_start:
                 self._waiting.add(name)
-                self._taken += with_margin(rests[name].now)
+                self._reserved += with_margin(costs[name].now)
         return started
 
     def fit(
         self, due: Due, size: Size, reach: WalkScope, room: Room, *, is_too_large: bool
     ) -> Due | None:
-        """Return the repeated check to start or to continue, and count its searches."""
+        """Plan a domain's repeated check and reserve its searches; None if the domain must wait."""
         name = due.domain.name
-        if name not in self._shares.demands or not self._is_turn_of(name):
+        if name not in self._shares.demands or not self._may_check_now(name):
             return None
 
         def available(cost: int) -> float:
             if due.stopped or cost > self._shares.demands[name].cost:
                 return 0 if is_too_large else self._shares.available_for(name, cost)
-            return self._rooms[name]
+            return self._limits[name]
 
-        promised = max(self._taken, self._under_way.searches)
+        promised = max(self._reserved, self._running.searches)
         room = replace(room, available=available, promised=promised)
         if size.checked_at is None:
             due = replace(due, may_continue=False)
         if fitted := fit_check(due, size, reach, room):
-            self._taken += fitted.requests
+            self._reserved += fitted.requests
             self._spent_by_cost[self._shares.demands[name].cost] += fitted.requests
         return fitted
 
-    def _is_turn_of(self, name: str) -> bool:
+    def _may_check_now(self, name: str) -> bool:
         demand = self._shares.demands[name]
         spent = sum(used for cost, used in self._spent_by_cost.items() if cost <= demand.cost)
-        taken = self._taken
+        reserved = self._reserved
         if demand.cost > self._shares.ordinary:
-            taken = max(taken, self._under_way.searches)
-        has_room = not taken or demand.cost <= self._rooms[name] - taken
-        return name not in self._waiting and spent < self._per_day and has_room
+            reserved = max(reserved, self._running.searches)
+        fits = not reserved or demand.cost <= self._limits[name] - reserved
+        return name not in self._waiting and spent < self._per_day and fits

@@ -1,4 +1,9 @@
-"""What a watch costs at a provider: said before it begins, and once more when it has grown."""
+"""Describe the cost of watching a domain: before the watch begins, and again if the cost grows.
+
+A watched domain has its ads checked at the interval `every`. A provider bills each request (a
+*search*), and each user's watches are limited to a *share* of the provider's monthly plan. Pages
+and notifications show the sentences that are built here.
+"""
 
 from collections.abc import Collection, Mapping, Sequence
 from datetime import timedelta
@@ -21,13 +26,14 @@ from ppcfetch.tracking.shares.share import DAY, MEAN_SPREAD, divide
 from ppcfetch.words import _, duration, number
 
 _MONTH = timedelta(days=30)
-_NAMED = 10
-_LIMIT = _("The limit is your share of the plan, now {} a month.")
-_FULL = WalkScope(full=True)
+_MAX_NAMES = 10
+_LIMIT_TEMPLATE = _("The limit is your share of the plan, now {} a month.")
+_FULL_CHECK = WalkScope(full=True)
 
-# What a stopped check has found is growth that nobody has agreed to yet. Until a check is
-# complete, the size is unknown.
-_NOTE_FIRST_COSTS = text(f"""
+# Stores each new watch's running ads as a baseline, once a complete check has shown the size, and
+# deletes the baselines of ended watches. Ads that only a stopped check has found are excluded: they
+# are growth that nobody has agreed to pay for.
+_RECORD_BASELINES = text(f"""
 WITH wanted AS MATERIALIZED (SELECT DISTINCT user_id, domain FROM ({WANTED}) wishes), ended AS (
     DELETE FROM watch_notices noted WHERE kind = 'cost'
         AND NOT EXISTS (SELECT FROM wanted WHERE (user_id, domain) = (noted.user_id, noted.domain))
@@ -43,8 +49,9 @@ FROM wanted JOIN domains USING (domain) WHERE checked_at IS NOT NULL AND NOT EXI
 ON CONFLICT DO NOTHING
 """)
 
-# Running ads are compared, because a check's searches also rise after an outage or a retry.
-_NOTE_GROWTH = text("""
+# Setting `position` makes a notice reportable. Running ads are compared rather than searches, which
+# also rise after an outage or a retry.
+_FLAG_GROWN_WATCHES = text("""
 UPDATE watch_notices noted SET since = now(), position = next_position()
 FROM domains
 WHERE kind = 'cost' AND position IS NULL AND domains.domain = noted.domain
@@ -54,7 +61,7 @@ WHERE kind = 'cost' AND position IS NULL AND domains.domain = noted.domain
         > greatest(:ordinary_ads, noted.running_ads * 4 / 3)
 """)
 
-_GROWN = text("""
+_SELECT_GROWN_WATCHES = text("""
 SELECT domain FROM watch_notices
 WHERE user_id = :user AND kind = 'cost' AND position IS NOT NULL
     AND since > now() - interval '7 days'
@@ -70,50 +77,54 @@ def describe_watch_cost(
     every: timedelta,
     reach: WalkScope,
 ) -> str:
-    """Return what watching some domains would cost a person; empty unless one of them is large."""
-    by_name, quota = read_sizes(connection, list(map(str, domains))), read_quota(connection)
-    sizes = by_name.values()
-    if quota is None or not any(price_check(one, _FULL).needs_agreement for one in sizes):
+    """Describe the monthly cost of watching domains; empty unless one of them is large."""
+    sizes_by_name, quota = read_sizes(connection, list(map(str, domains))), read_quota(connection)
+    sizes = sizes_by_name.values()
+    if quota is None or not any(price_check(size, _FULL_CHECK).needs_agreement for size in sizes):
         return ""
-    cost = sum(_searches_a_month(one, every, reach) for one in sizes)
+    cost = sum(_searches_a_month(size, every, reach) for size in sizes)
     share = _read_share(connection, user_id, every, quota)
     words = _("Watching costs about {} searches a month today, unless checks are slowed.")
     if any(size.ads and size.checked_at is None and size.early_count is None for size in sizes):
         words = _("Watching costs up to {} searches a month today, unless checks are slowed.")
     elif any(size.is_unknown for size in sizes):
         words = _("Watching costs at least {} searches a month today, unless checks are slowed.")
-    limit = _LIMIT.format(number(int(share)))
+    limit = _LIMIT_TEMPLATE.format(number(int(share)))
     price = f"{words.format(number(round(cost)))} {limit}"
-    if any(size.partly_read_ads for size in sizes):  # The form that agrees to those has an outlook.
+    if any(size.partly_read_ads for size in sizes):  # Their consent form describes the effect.
         return price
     watched = read_domain_demands(connection, every, quota, user_id).get(user_id, {})
-    others = {name: one for name, one in watched.items() if name not in by_name}
-    new = {name: _demand_of(size, every, reach) for name, size in by_name.items()}
+    others = {name: demand for name, demand in watched.items() if name not in sizes_by_name}
+    new = {name: _demand_of(size, every, reach) for name, size in sizes_by_name.items()}
     ordinary = read_ordinary_searches(connection)
     effect = _describe_effect(new, others, share, every=every, ordinary=ordinary)
     return f"{price} {effect}".strip()
 
 
 def describe_share(connection: Connection, user_id: int, every: timedelta | None) -> str:
-    """Return the limit of a person's watches as a sentence; empty without a known plan."""
+    """Return the limit of a user's watches as a sentence; empty without a known plan."""
     if (quota := read_quota(connection)) is None or quota.ends_at is None:
         return ""
-    return _LIMIT.format(number(int(_read_share(connection, user_id, every, quota))))
+    return _LIMIT_TEMPLATE.format(number(int(_read_share(connection, user_id, every, quota))))
 
 
 def _read_share(
     connection: Connection, user_id: int, every: timedelta | None, quota: Quota
 ) -> float:
-    """Return the searches a month that a person's watches may use."""
+    """Return the searches a month that a user's watches may use."""
     demands = read_demands(connection, every, quota)
-    needs = {person: daily * (_MONTH / DAY) for person, daily in demands.items()}
+    needs = {watcher: daily * (_MONTH / DAY) for watcher, daily in demands.items()}
     return divide(needs | {user_id: inf}, quota.automatic_per_month)[user_id]
 
 
 def _searches_a_month(size: Size, every: timedelta, reach: WalkScope) -> float:
-    short = estimate_regular_check(size, reach)
-    checks, beyond_short = _MONTH / every / MEAN_SPREAD, price_check(size, _FULL).estimate - short
-    return short * checks + max(beyond_short, 0) * min(_MONTH / reach.full_every, checks)
+    """Estimate a month of short checks (recent ads only), plus the occasional full check."""
+    short_cost = estimate_regular_check(size, reach)
+    checks, full_extra = (
+        _MONTH / every / MEAN_SPREAD,
+        price_check(size, _FULL_CHECK).estimate - short_cost,
+    )
+    return short_cost * checks + max(full_extra, 0) * min(_MONTH / reach.full_every, checks)
 
 
 def _demand_of(size: Size, every: timedelta, reach: WalkScope) -> Demand:
@@ -129,18 +140,18 @@ def _describe_effect(
     every: timedelta,
     ordinary: int,
 ) -> str:
-    """Return how often new watches would be checked, and whether they slow the person's others."""
+    """Describe how often the new watches would be checked, and whether they slow the others."""
     days = _MONTH / DAY
-    together = DomainShares({**others, **new}, share, days, ordinary)
-    if (too_large := together.too_large()) & new.keys():
+    with_new = DomainShares({**others, **new}, share, days, ordinary)
+    if (too_large := with_new.too_large()) & new.keys():
         return _("A domain whose check does not fit into that gets only its newest 100 ads read.")
-    alone = DomainShares(others, share, days, ordinary)
-    before = alone.with_costs(dict.fromkeys(alone.too_large(), 1)).stretch_by_domain()
-    after, sentences = together.with_costs(dict.fromkeys(too_large, 1)).stretch_by_domain(), []
+    without_new = DomainShares(others, share, days, ordinary)
+    before = without_new.with_costs(dict.fromkeys(without_new.too_large(), 1)).stretch_by_domain()
+    after, sentences = with_new.with_costs(dict.fromkeys(too_large, 1)).stretch_by_domain(), []
     if (stretch := max(after[name] for name in new)) > 1:
         words = _("So checks would come only about every {}.")
         sentences.append(words.format(duration(every * stretch)))
-    if too_large - alone.too_large():
+    if too_large - without_new.too_large():
         sentences.append(_("Your largest watch would get only its newest 100 ads read."))
     elif any(after[name] > before[name] for name in others):
         sentences.append(_("Some of your other watches would be checked less often."))
@@ -150,27 +161,29 @@ def _describe_effect(
 
 
 def note_costs(connection: Connection) -> None:
-    """Store what each new watch costs, and which have become large and a third dearer since."""
-    connection.execute(_NOTE_FIRST_COSTS)
+    """Record the size of new watches, and flag large watches that have since grown by a third."""
+    connection.execute(_RECORD_BASELINES)
     ordinary_ads = (read_ordinary_searches(connection) - 1) * PAGE_SIZE
-    connection.execute(_NOTE_GROWTH, {"ordinary_ads": ordinary_ads})
+    connection.execute(_FLAG_GROWN_WATCHES, {"ordinary_ads": ordinary_ads})
 
 
 def read_growth(connection: Connection, user_id: int) -> str:
-    """Return `describe_growth` of a person's watches that have grown within the last week."""
-    grown = connection.scalars(_GROWN, {"user": user_id})
+    """Describe a user's watches that were flagged as grown in the last week; empty if none."""
+    grown = connection.scalars(_SELECT_GROWN_WATCHES, {"user": user_id})
     return describe_growth(connection, list(map(DomainName, grown)))
 
 
 def describe_growth(connection: Connection, domains: Sequence[DomainName]) -> str:
-    """Return what a check of each of these watched domains costs now; empty without any."""
+    """Return the warning that these domains cost more per check now; empty without domains."""
     if not domains:
         return ""
-    named = domains[:_NAMED]
-    titles, sizes = read_titles(connection, named), read_sizes(connection, list(map(str, named)))
-    each = _("{} now takes about {} searches a check")
-    parts = [each.format(titles[one], number(sizes[one.name].short_requests)) for one in named]
-    if more := len(domains[_NAMED:]):
+    listed = domains[:_MAX_NAMES]
+    titles, sizes = read_titles(connection, listed), read_sizes(connection, list(map(str, listed)))
+    entry = _("{} now takes about {} searches a check")
+    parts = [
+        entry.format(titles[domain], number(sizes[domain.name].short_requests)) for domain in listed
+    ]
+    if more := len(domains[_MAX_NAMES:]):
         parts.append(_("and {} more").format(number(more)))
     words = _(
         "Watching has become dearer: {}. A watch keeps up with its domain, within your share of"

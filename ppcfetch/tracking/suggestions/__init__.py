@@ -1,1 +1,1 @@
-"""Asking the archive by name: requests, the job, and the kept answers. Start at `request`."""
+"""Search the ad archive for advertisers and domains by name, with a cache. Start at `request`."""

@@ -1,4 +1,8 @@
-"""The kept answers to searches by name, and how far a person's search is."""
+"""Read the cached results of name searches, and the progress of a user's search.
+
+Given a name, Google's ad archive suggests matching advertisers and domains. `request` queues such a
+search, `job` caches the response (an *answer*) for all users, and the site and the API poll here.
+"""
 
 import re
 import unicodedata
@@ -22,9 +26,9 @@ from ppcfetch.words import _, roughly
 
 MIN_LENGTH, MAX_LENGTH = 2, 100
 DISTINCTIVE = 6
-"""Letters from which the first word of a name is worth a search of its own."""
+"""The minimum length at which the first word of a name is worth a search of its own."""
 FRESH_SECONDS = 86_400
-"""How long an answer is given to everybody who asks, without another request."""
+"""How long a cached answer is served to all users without another request."""
 
 
 class InvalidName(InvalidDomain):
@@ -43,7 +47,7 @@ class Answer:
 
 
 class SearchState(StrEnum):
-    """How far a search by name is."""
+    """The progress of a search by name."""
 
     NOT_REQUESTED = "not_requested"
     WAITING = "waiting"
@@ -53,22 +57,22 @@ class SearchState(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class NameSearch:
-    """A search as one person sees it. While it waits or has failed, the answer is an older one."""
+    """A search as one user sees it. If it is waiting or has failed, `answer` may be outdated."""
 
     text: str
     state: SearchState = SearchState.NOT_REQUESTED
     answer: Answer | None = None
     is_fresh: bool = False
     reason: str = ""
-    """Why it waits longer than usual, or why it failed."""
+    """Why the search is waiting longer than usual, or why it failed."""
 
 
-_ANSWERS = sql("""
+_SELECT_CACHED = sql("""
 SELECT text, read_at, domains, truncated, advertisers
 FROM suggestions WHERE text = ANY(CAST(:texts AS text[])) AND read_at IS NOT NULL
 """)
 
-_SEARCH = sql("""
+_SELECT_SEARCH_STATUS = sql("""
 SELECT jobs.id, jobs.state, jobs.error, jobs.wait_reason, jobs.pool, jobs.needs_permit,
     read_at > clock_timestamp() - :fresh * interval '1 second' AS is_fresh
 FROM suggestions LEFT JOIN jobs ON jobs.id = job_id
@@ -77,20 +81,20 @@ WHERE text = :text
 """)
 
 
-_CHECKED = sql("""
+_SELECT_AD_COUNTS = sql("""
 SELECT domain, ads FROM domains
 WHERE domain = ANY(CAST(:targets AS text[])) AND checked_at IS NOT NULL
 """)
 
 
 def search_text(typed: str) -> str:
-    """Return a name as it is sent and kept: in lower case, with single spaces."""
+    """Normalise a name for searching and caching: lower case, with single spaces."""
     visible = "".join(char for char in typed if char.isprintable() or char.isspace())
     return " ".join(unicodedata.normalize("NFC", visible.lower()).split())
 
 
 def checked_text(typed: str) -> str:
-    """Return the `search_text` of a name. Raises: InvalidName."""
+    """Normalise a name and validate its length. Raises: InvalidName."""
     text = search_text(typed) if len(typed) <= 10 * MAX_LENGTH else typed
     if not MIN_LENGTH <= len(text) <= MAX_LENGTH:
         raise InvalidName(_("Enter a name of {} to {} characters.").format(MIN_LENGTH, MAX_LENGTH))
@@ -98,9 +102,10 @@ def checked_text(typed: str) -> str:
 
 
 def spellings(text: str) -> Sequence[str]:
-    """Return what to ask for a `search_text`. The archive finds no domain for one with spaces.
+    """Return the variants of a name to search for, since text with spaces matches no domain.
 
-    A distinctive first word also finds the name run together, or with another legal form.
+    "oak tents" adds "oak-tents" and "oaktents". "tarnside ltd" adds "tarnside-ltd" and "tarnside":
+    a long first word also finds the name run together, or with another legal form.
     """
     words = re.findall(r"[^\W_]+", re.sub("['\u2019]", "", text))
     if " " not in text or not words[1:]:
@@ -110,51 +115,53 @@ def spellings(text: str) -> Sequence[str]:
 
 
 def read_answers(connection: Connection, texts: Iterable[str]) -> dict[str, Answer]:
-    """Return the kept answers by their `search_text`, whoever requested them."""
+    """Return the cached answers by their `search_text`, whoever requested them."""
     return {
         row.text: Answer(
             text=row.text,
             read_at=row.read_at,
-            advertisers=tuple(SuggestedAdvertiser(**one) for one in row.advertisers),
+            advertisers=tuple(SuggestedAdvertiser(**fields) for fields in row.advertisers),
             domains=tuple(row.domains),
             truncated=row.truncated,
         )
-        for row in connection.execute(_ANSWERS, {"texts": list(map(search_text, texts))})
+        for row in connection.execute(_SELECT_CACHED, {"texts": list(map(search_text, texts))})
     }
 
 
 def read_search(connection: Connection, typed: str, user_id: int) -> NameSearch:
-    """Return a person's search; what only others have requested looks as if nobody had.
+    """Return a user's search. A name that only other users searched for is `NOT_REQUESTED`.
 
-    The answers to all its `spellings` are joined, the closest first. Raises: InvalidName.
+    The answers for all `spellings` are merged, the exact spelling first. Raises: InvalidName.
     """
-    exact, *others = (_read_one(connection, one, user_id) for one in spellings(checked_text(typed)))
+    exact, *others = (
+        _read_spelling(connection, text, user_id) for text in spellings(checked_text(typed))
+    )
     if exact.state is SearchState.NOT_REQUESTED:
         return exact
     searches = [exact, *others]
-    waiting = [one for one in searches if one.state is SearchState.WAITING]
-    failed = [one for one in searches if one.state is SearchState.FAILED]
-    first = [*waiting, *failed, exact][0]
-    answers = [one.answer for one in searches if one.answer]
-    is_fresh = all(one.is_fresh for one in searches)
-    answer = _joined(exact.text, answers) if answers else None
-    return replace(first, text=exact.text, answer=answer, is_fresh=is_fresh)
+    waiting = [search for search in searches if search.state is SearchState.WAITING]
+    failed = [search for search in searches if search.state is SearchState.FAILED]
+    decisive = [*waiting, *failed, exact][0]
+    answers = [search.answer for search in searches if search.answer]
+    is_fresh = all(search.is_fresh for search in searches)
+    answer = _merge_answers(exact.text, answers) if answers else None
+    return replace(decisive, text=exact.text, answer=answer, is_fresh=is_fresh)
 
 
-def _joined(text: str, answers: Sequence[Answer]) -> Answer:
-    advertisers = {one.advertiser_id: one for answer in answers for one in answer.advertisers}
+def _merge_answers(text: str, answers: Sequence[Answer]) -> Answer:
+    advertisers = {entry.advertiser_id: entry for answer in answers for entry in answer.advertisers}
     return Answer(
         text=text,
         read_at=min(answer.read_at for answer in answers),
         advertisers=tuple(advertisers.values()),
-        domains=tuple(dict.fromkeys(one for answer in answers for one in answer.domains)),
+        domains=tuple(dict.fromkeys(domain for answer in answers for domain in answer.domains)),
         truncated=any(answer.truncated for answer in answers),
     )
 
 
-def _read_one(connection: Connection, text: str, user_id: int) -> NameSearch:
-    values = {"text": text, "user": user_id, "fresh": FRESH_SECONDS}
-    row = connection.execute(_SEARCH, values).one_or_none()
+def _read_spelling(connection: Connection, text: str, user_id: int) -> NameSearch:
+    parameters = {"text": text, "user": user_id, "fresh": FRESH_SECONDS}
+    row = connection.execute(_SELECT_SEARCH_STATUS, parameters).one_or_none()
     if row is None:
         return NameSearch(text)
     answer = read_answers(connection, [text]).get(text)
@@ -171,7 +178,10 @@ def _read_one(connection: Connection, text: str, user_id: int) -> NameSearch:
 
 def read_checked(connection: Connection, targets: Collection[str]) -> dict[str, int]:
     """Return the number of stored ads for those domains and advertisers that have been checked."""
-    return {row.domain: row.ads for row in connection.execute(_CHECKED, {"targets": list(targets)})}
+    return {
+        row.domain: row.ads
+        for row in connection.execute(_SELECT_AD_COUNTS, {"targets": list(targets)})
+    }
 
 
 def _why_waiting(connection: Connection, job: Row[Any]) -> str:

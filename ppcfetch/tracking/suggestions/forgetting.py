@@ -1,4 +1,4 @@
-"""Delete old searches by name, and hide advertisers that only they know."""
+"""Prune the cache of name searches, and hide advertisers that appear only in that cache."""
 
 import json
 
@@ -8,7 +8,7 @@ from ppcfetch.infrastructure.database.engine import translated
 
 KEEP_DAYS = 30
 
-_OLD_REQUESTS = text("""
+_DELETE_OLD_REQUESTS = text("""
 DELETE FROM suggestion_requests WHERE id IN (
     SELECT id FROM suggestion_requests WHERE asked_at < now() - :days * interval '1 day'
     LIMIT :count
@@ -16,7 +16,7 @@ DELETE FROM suggestion_requests WHERE id IN (
 """)
 
 # `wanted_at` protects a text whose new request this statement cannot see yet.
-_UNWANTED = text("""
+_DELETE_UNREQUESTED = text("""
 DELETE FROM suggestions WHERE id IN (
     SELECT id FROM suggestions
     WHERE wanted_at < now() - interval '1 hour'
@@ -26,7 +26,7 @@ DELETE FROM suggestions WHERE id IN (
 )
 """)
 
-_HIDE = text("""
+_HIDE_ADVERTISER = text("""
 INSERT INTO advertisers (advertiser_id, hidden)
 SELECT :advertiser, true
 WHERE EXISTS (SELECT FROM suggestions WHERE advertisers @> CAST(:entry AS jsonb))
@@ -35,13 +35,16 @@ ON CONFLICT (advertiser_id) DO UPDATE SET hidden = true
 
 
 def prune_suggestions(engine: Engine, count: int) -> int:
-    """Delete a batch of old requests, and one of texts without any; return how many rows."""
+    """Delete up to `count` old requests and `count` unrequested results; return the row count."""
     values = {"days": KEEP_DAYS, "count": count}
     with translated(), engine.begin() as connection:
-        return sum(connection.execute(one, values).rowcount for one in (_OLD_REQUESTS, _UNWANTED))
+        return sum(
+            connection.execute(statement, values).rowcount
+            for statement in (_DELETE_OLD_REQUESTS, _DELETE_UNREQUESTED)
+        )
 
 
 def hide_suggested(connection: Connection, advertiser_id: str) -> None:
-    """Hide an advertiser that a kept answer names, even if none of its ads is stored."""
+    """Hide an advertiser that a cached result names, even if none of its ads is stored."""
     values = {"advertiser": advertiser_id, "entry": json.dumps([{"advertiser_id": advertiser_id}])}
-    connection.execute(_HIDE, values)
+    connection.execute(_HIDE_ADVERTISER, values)

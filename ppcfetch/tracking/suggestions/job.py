@@ -1,4 +1,4 @@
-"""The job that asks the archive for a name and keeps the answer."""
+"""The worker job that searches the ad archive for a name and caches the suggestions."""
 
 import json
 from collections.abc import Iterator
@@ -14,12 +14,12 @@ from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.queue.postgres.kinds import Steps
 from ppcfetch.queue.worker_ports import Run
 
-_WANTED = text("""
+_SELECT_SEARCH = text("""
 SELECT text, advertisers <> '[]' OR cardinality(domains) > 0 AS had_some FROM suggestions
 WHERE id = :id AND job_id = :job
 """)
 
-_STORE = text("""
+_STORE_SUGGESTIONS = text("""
 UPDATE suggestions SET read_at = clock_timestamp(), truncated = :truncated,
     domains = CAST(:domains AS text[]), advertisers = CAST(:advertisers AS jsonb)
 WHERE id = :id
@@ -37,26 +37,28 @@ class Names(Protocol):
 def fetch_suggestions(
     run: Run, *, names: Names, access: ArchiveAccess, database: Engine, steps: Steps
 ) -> Iterator[None]:
-    """Replace the kept answer, unless its text has been deleted or has a newer job.
+    """Refresh the cached suggestions, unless the search has been deleted or has a newer job.
 
     Raises: LeaseLost, Retryable, Permanent; `queue.outcome.decide` says what each means.
     """
-    number = run.lease.job.task["id"]
+    row_id = run.lease.job.task["id"]
     with translated(), database.connect() as connection:
-        wanted = connection.execute(_WANTED, {"id": number, "job": run.lease.job.id}).one_or_none()
-    if wanted is None:
+        search = connection.execute(
+            _SELECT_SEARCH, {"id": row_id, "job": run.lease.job.id}
+        ).one_or_none()
+    if search is None:
         steps.save(run, {}, ended=True)
         return
-    request = partial(names.suggestions, wanted.text, expects_some=wanted.had_some)
-    found = yield from ask_archive(run, request, access=access)
-    steps.save(run, {}, write=partial(_store, number=number, found=found), ended=True)
+    request = partial(names.suggestions, search.text, expects_some=search.had_some)
+    result = yield from ask_archive(run, request, access=access)
+    steps.save(run, {}, write=partial(_store, row_id=row_id, result=result), ended=True)
 
 
-def _store(connection: Connection, number: int, found: Suggestions) -> None:
-    values = {
-        "id": number,
-        "advertisers": json.dumps([asdict(one) for one in found.advertisers]),
-        "domains": list(found.domains),
-        "truncated": found.truncated,
+def _store(connection: Connection, row_id: int, result: Suggestions) -> None:
+    parameters = {
+        "id": row_id,
+        "advertisers": json.dumps([asdict(advertiser) for advertiser in result.advertisers]),
+        "domains": list(result.domains),
+        "truncated": result.truncated,
     }
-    connection.execute(_STORE, values)
+    connection.execute(_STORE_SUGGESTIONS, parameters)

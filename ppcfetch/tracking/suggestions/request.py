@@ -1,4 +1,9 @@
-"""Request suggestions: one job for a text at a time, paid for by the person who caused it."""
+"""Queue jobs that search Google's ad archive for advertisers and domains with a given name.
+
+Results are cached for all users. Each search text has at most one active job, charged to the user
+who caused it. Brand alerts search in the bulk (background) pool. A user who is waiting gets the
+interactive pool, and a matching bulk job is *promoted* to that pool.
+"""
 
 from sqlalchemy import Connection, Engine
 from sqlalchemy import text as sql
@@ -21,9 +26,9 @@ from ppcfetch.tracking.suggestions.answers import (
 from ppcfetch.words import _
 
 SUGGESTIONS = "suggestions"
-"""The kind of job. It knows its text by number, so that no log or page of jobs shows it."""
+"""The job kind. A job refers to its search text by ID, so that logs and job pages never show it."""
 SEARCHES_AT_ONCE = 5
-"""With this many interactive requests waiting, a person's next search is refused."""
+"""With this many interactive requests waiting, a user's next search is refused."""
 
 _LOCK_TEXT = sql("""
 INSERT INTO suggestions (text) VALUES (:text)
@@ -31,8 +36,8 @@ ON CONFLICT (text) DO UPDATE SET wanted_at = clock_timestamp()
 RETURNING id
 """)
 
-# A failed search is repeated at once only for somebody who waits for it.
-_IS_DUE = sql("""
+# A failed search is retried immediately in the interactive pool, but in bulk only after `:max_age`.
+_SELECT_NEEDS_JOB = sql("""
 SELECT NOT coalesce(
     jobs.state IN ('queued', 'running')
     OR greatest(read_at, CASE WHEN :is_bulk AND jobs.state <> 'done' THEN jobs.created_at END)
@@ -44,7 +49,7 @@ FROM suggestions LEFT JOIN jobs ON jobs.id = job_id WHERE text = :text
 
 _SET_JOB = sql("UPDATE suggestions SET job_id = :job WHERE id = :id")
 
-_NOTE_REQUEST = sql("""
+_RECORD_REQUEST = sql("""
 INSERT INTO suggestion_requests (user_id, text, charged)
 SELECT :user, CAST(:text AS text), :charged
 WHERE :charged OR NOT EXISTS (
@@ -53,14 +58,14 @@ WHERE :charged OR NOT EXISTS (
 )
 """)
 
-_ONE_BY_ONE = sql("SELECT pg_advisory_xact_lock(hashtextextended('ppcfetch.suggestions', :user))")
+_LOCK_USER = sql("SELECT pg_advisory_xact_lock(hashtextextended('ppcfetch.suggestions', :user))")
 
-_IN_BULK = sql("""
+_SELECT_BULK_JOBS = sql("""
 SELECT jobs.id FROM suggestions JOIN jobs ON jobs.id = job_id
 WHERE text = ANY(CAST(:texts AS text[])) AND pool = 'bulk' AND state = 'queued' ORDER BY jobs.id
 """)
 
-_WAITING = sql("""
+_COUNT_ACTIVE_JOBS = sql("""
 SELECT count(*) FROM jobs
 WHERE pool = :pool AND requester = :requester AND state IN ('queued', 'running')
 """)
@@ -75,71 +80,71 @@ def request_suggestions(
     max_age_s: float = FRESH_SECONDS,
     pages_per_day: int | None = None,
 ) -> bool:
-    """Queue a job unless one is active or the kept answer is recent; return whether one was queued.
+    """Queue a job unless one is active or the cache is fresh; return whether a job was queued.
 
-    A job counts as one page of the person's budget. The next sweep publishes it. The text stays
-    locked until the commit, so request several in sorted order.
+    A job counts as one page of the user's daily allowance. A worker's next maintenance sweep
+    publishes it. The text stays locked until the commit, so request several texts in sorted order.
     Raises: BudgetUsed, only if `pages_per_day` is given.
     """
-    values = {"text": search_text(text), "user": user_id}
-    number = connection.execute(_LOCK_TEXT, values).scalar_one()
+    parameters = {"text": search_text(text), "user": user_id}
+    row_id = connection.execute(_LOCK_TEXT, parameters).scalar_one()
     limits = {"is_bulk": pool is Pool.BULK, "max_age": max_age_s}
-    is_due = bool(connection.scalar(_IS_DUE, values | limits))
-    if is_due:
+    needs_job = bool(connection.scalar(_SELECT_NEEDS_JOB, parameters | limits))
+    if needs_job:
         keep_budget(connection, user_id, pages_per_day)
-        job = NewJob(SUGGESTIONS, {"id": number}, f"name {number}", _requester(user_id), pool)
-        connection.execute(_SET_JOB, {"id": number, "job": put(connection, [job])[0]})
-    connection.execute(_NOTE_REQUEST, values | {"charged": is_due})
-    return is_due
+        job = NewJob(SUGGESTIONS, {"id": row_id}, f"name {row_id}", _requester(user_id), pool)
+        connection.execute(_SET_JOB, {"id": row_id, "job": put(connection, [job])[0]})
+    connection.execute(_RECORD_REQUEST, parameters | {"charged": needs_job})
+    return needs_job
 
 
 def count_waiting(connection: Connection, user_id: int, pool: Pool) -> int:
-    """Return how many of a person's searches are queued or running in a pool."""
-    values = {"pool": pool.value, "requester": _requester(user_id)}
-    return int(connection.execute(_WAITING, values).scalar_one())
+    """Return how many of a user's searches are queued or running in a pool."""
+    parameters = {"pool": pool.value, "requester": _requester(user_id)}
+    return int(connection.execute(_COUNT_ACTIVE_JOBS, parameters).scalar_one())
 
 
 class SuggestionRequests:
-    """Searches by name for people who wait for the answer."""
+    """Starts interactive name searches for the site and the API."""
 
     def __init__(self, engine: Engine, publisher: Publisher, *, window: int) -> None:
         self._engine = engine
         self._publisher = publisher
-        self._window = window
+        self._admission_window = window
 
     def request(self, typed: str, user_id: int, *, pages_per_day: int | None) -> None:
-        """Have the archive asked now for each spelling that is not under way or a day old at most.
+        """Search now for each spelling of a name that is neither in progress nor freshly cached.
 
-        Raises: InvalidName, BudgetUsed; NotAllowedNow if the person has too many searches waiting.
+        Raises: InvalidName, BudgetUsed; NotAllowedNow if the user has too many searches waiting.
         """
         texts, requester = sorted(spellings(checked_text(typed))), _requester(user_id)
         with translated(), self._engine.begin() as connection:
-            connection.execute(_ONE_BY_ONE, {"user": user_id})
-            waiting = count_waiting(connection, user_id, Pool.INTERACTIVE)
-            # Under the person's lock, so that their next request counts these as waiting.
-            promoted = connection.scalars(_IN_BULK, {"texts": texts}).all()
+            connection.execute(_LOCK_USER, {"user": user_id})
+            waiting_count = count_waiting(connection, user_id, Pool.INTERACTIVE)
+            # Promote under the user's lock, so that their next request counts these jobs.
+            promoted = connection.scalars(_SELECT_BULK_JOBS, {"texts": texts}).all()
             for job_id in promoted:
                 promote(connection, job_id, requester)
-            is_new = False
+            has_new_job = False
             for text in texts:
-                is_new |= request_suggestions(
+                has_new_job |= request_suggestions(
                     connection,
                     text,
                     user_id=user_id,
                     pool=Pool.INTERACTIVE,
-                    pages_per_day=None if is_new else pages_per_day,
+                    pages_per_day=None if has_new_job else pages_per_day,
                 )
-            # Jobs that were queued meanwhile are promoted after the commit, for the lock order.
-            late = connection.scalars(_IN_BULK, {"texts": texts}).all()
-            if not (is_new or promoted or late):
+            # Jobs queued in the meantime are promoted after the commit, to keep the lock order.
+            late_jobs = connection.scalars(_SELECT_BULK_JOBS, {"texts": texts}).all()
+            if not (has_new_job or promoted or late_jobs):
                 return
-            if waiting >= SEARCHES_AT_ONCE:
+            if waiting_count >= SEARCHES_AT_ONCE:
                 sentence = _("{} of your searches are waiting for the archive. Please try later.")
-                raise NotAllowedNow(sentence.format(waiting))
-        for job_id in late:
+                raise NotAllowedNow(sentence.format(waiting_count))
+        for job_id in late_jobs:
             with translated(), self._engine.begin() as connection:
                 promote(connection, job_id, requester)
-        admitted = admit_committed(self._engine, self._window, [*promoted, *late])
+        admitted = admit_committed(self._engine, self._admission_window, [*promoted, *late_jobs])
         publish_committed(self._publisher, admitted)
 
 

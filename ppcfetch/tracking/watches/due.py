@@ -1,13 +1,16 @@
-"""When a domain is due: one rule for watches, lists and brand alerts, each with its rhythm.
+"""Compute when a domain's ads are due for an automatic check, and describe that time on pages.
 
-A domain is due one rhythm after its last complete check, plus up to a quarter of the rhythm, so
-that domains which were checked together drift apart. No other outcome moves that time, with two
-exceptions. A scheduled check that began after it and has failed is repeated with a backoff; if
-the list broke off, only the first repeat comes sooner than the rhythm, since each costs its pages.
-And a person's own Stop holds back their own next check. A time in the future says nothing, since
-the clock has been set back: a domain with such a check is due at once.
+Watches, lists and brand alerts each have a check interval ("rhythm" in the SQL). A domain is due
+one interval after its last complete check, plus up to 25% jitter so that domains drift apart. There
+is no stored calendar to repair after an outage. The exceptions:
 
-There is no calendar, so nothing needs repair after an outage.
+- A scheduled check that began after the due time and failed is retried with backoff. If the
+  archive's listing broke off, only the first retry is early, because each costs all its pages.
+- A user who stops a check delays only their own next check.
+- A last check dated in the future means that the clock was set back, so the domain is due now.
+
+A user's intervals are *stretched* (lengthened) to fit that user's *share* of automatic requests. A
+check is *stopped* when it reaches its ceiling, the most paid searches that it may use.
 """
 
 import json
@@ -28,12 +31,12 @@ from ppcfetch.tracking.shares.share import DAY, stretch_of
 from ppcfetch.words import _, duration, plural
 
 FIRST_RETRY = timedelta(hours=1)
-"""After a scheduled check that failed. It doubles each time, up to a day or the rhythm."""
+"""The delay after a failed scheduled check. It doubles each time, up to a day or the interval."""
 SOON = timedelta(minutes=5)
 
 
-# `:every` is the rhythm of watches, null for never. The spread depends on the name and the last
-# complete check, so all rounds agree.
+# `:every` is the interval of watches, null for never. The jitter is a hash of the domain and its
+# last complete check, so every scheduler round computes the same time.
 DUE_TIMES = f"""
 SELECT wish.user_id, wish.domain, wish.every IS NULL AS is_watch, rhythm.every, rhythm.stretch,
     greatest(regular.at, tried.again_at) AS due_at
@@ -70,7 +73,7 @@ CROSS JOIN LATERAL (
 ) tried
 WHERE rhythm.every IS NOT NULL
 """
-"""When each domain is due for each reason that a person has to want it."""
+"""One row per user, domain and reason to check it, with the interval and the due time."""
 
 RUNNING = """
 SELECT fetches.domain, false AS needs_consent,
@@ -81,10 +84,11 @@ FROM fetches JOIN jobs ON jobs.id = job_id WHERE fetches.state = 'active'
 UNION ALL
 SELECT domain, true, NULL, id FROM stopped_checks
 """
-"""The active and the stopped checks, and for which of the `:limits` of its payer each waits."""
+"""One row per active or stopped check. `limited_by` is the spending limit it waits for, if any."""
 
-# The domains are the keys of an object, which is searched faster than an array.
-_NEXT = planned_once(f"""
+# One row that summarises a user's domains for `NextCheck`, taking each at its shortest interval.
+# `:domains` holds the names as keys of a JSON object, which is faster to search than an array.
+_SELECT_NEXT_CHECK = planned_once(f"""
 SELECT greatest(
         min(due_at) FILTER (WHERE needs_consent IS NOT true AND limited_by IS NULL), now()
     ) AS at,
@@ -123,34 +127,34 @@ LEFT JOIN ({RUNNING}) running USING (domain)
 
 @dataclass(frozen=True, slots=True)
 class NextCheck:
-    """When the first of some domains is checked next, and how often they are."""
+    """The schedule of a set of domains: their next check, their intervals and any delays."""
 
     at: datetime
-    """Never before `now`."""
+    """The earliest due time, but never before `now`."""
     now: datetime
     every: timedelta
-    """The shortest of their rhythms."""
+    """The shortest check interval among the domains."""
     longest: timedelta
     stretched_to: timedelta | None = None
-    """The rhythm of the watched ones, if more is watched than the archive's pace allows."""
+    """The longest stretched interval; None if the user's share slows no domain."""
     is_under_way: bool = False
-    """Whether a check of one of them is queued or running."""
+    """Whether a check of any of the domains is queued or running."""
     unconfirmed: int = 0
-    """How many of them have a check that has ended at its ceiling."""
+    """How many domains have a check that stopped at its ceiling and needs consent to continue."""
     is_all_unconfirmed: bool = False
     is_billed: bool = False
-    """Whether the searches in a provider's plan set the rhythm."""
+    """Whether requests are paid searches from a provider's plan, which limits the intervals."""
     held: str = ""
-    """Why that plan allows no automatic check now."""
+    """Why the plan allows no automatic check now, as a sentence; otherwise empty."""
     postponed: int = 0
-    """How many of them had a short check because their full one did not fit into the share."""
+    """How many domains had only recent ads checked, because a full check exceeded the share."""
     limits: Sequence[str] = ()
-    """For each check that waits for a limit of its payer, the `WaitReason`."""
+    """The `WaitReason` of each check that is waiting at a user's spending limit."""
     is_all_waiting: bool = False
     partly_read: int = 0
-    """How many of the `unconfirmed` domains have no complete check. Their own rows say why."""
+    """How many `unconfirmed` domains never had a complete check. Their table rows explain why."""
     out_of_order: int = 0
-    """How many domains cost more searches than usual, because the archive is out of order."""
+    """How many domains cost extra searches, because the archive lists their ads out of order."""
     is_completing: bool = False
     """Whether a partly read domain is being checked, whose result may slow the watches."""
 
@@ -162,26 +166,32 @@ class NextCheck:
     @property
     def slowed(self) -> str:
         """The current interval as a sentence; empty unless a share stretches the interval."""
-        return self._rhythm if self.is_stretched else ""
+        return self._interval_sentence if self.is_stretched else ""
 
     @property
     def sentence(self) -> str:
-        """All of it, for a page."""
-        dearer = plural(
+        """The full description of the schedule, for display on a page."""
+        cost_warning = plural(
             self.out_of_order,
             "The archive lists the ads of {} domain out of order. While that lasts, each check has"
             " to read all its ads, which costs more searches.",
             "The archive lists the ads of {} domains out of order. While that lasts, each check has"
             " to read all their ads, which costs more searches.",
         )
-        return f"{self._schedule} {dearer}" if self.out_of_order else self._schedule
+        return (
+            f"{self._schedule_sentences} {cost_warning}"
+            if self.out_of_order
+            else self._schedule_sentences
+        )
 
     @property
-    def _schedule(self) -> str:
+    def _schedule_sentences(self) -> str:
         stopped = self.unconfirmed - self.partly_read
         if self.is_all_unconfirmed:
-            newest = _("Only the newest ads are checked until all have been read once.")
-            return f"{describe_limits(stopped, ()) or self.held or newest} {self.slowed}".strip()
+            newest_only = _("Only the newest ads are checked until all have been read once.")
+            return (
+                f"{describe_limits(stopped, ()) or self.held or newest_only} {self.slowed}".strip()
+            )
         if self.held:
             return f"{self.held} {self.slowed}".strip()
         wait = self.at - self.now
@@ -200,16 +210,16 @@ class NextCheck:
             "The full checks of {} domains are postponed: they do not fit your share or allowance."
             " Short checks go on, and “Check now” on their pages offers the full ones.",
         )
-        parts = [self._rhythm, when, waiting, self.postponed and postponed]
+        parts = [self._interval_sentence, when, waiting, self.postponed and postponed]
         return " ".join(part for part in parts if part)
 
     @property
-    def _rhythm(self) -> str:
+    def _interval_sentence(self) -> str:
         if self.stretched_to and self.is_billed:
-            words = _("Checked only about every {}: the searches in the plan allow no more.")
+            template = _("Checked only about every {}: the searches in the plan allow no more.")
             if self.every != self.longest:
-                words = _("Some are checked only about every {}: the plan’s searches are few.")
-            return words.format(duration(self.longest))
+                template = _("Some are checked only about every {}: the plan’s searches are few.")
+            return template.format(duration(self.longest))
         if self.stretched_to:
             stretched = _(
                 "Watched domains are checked only about every {}: you watch more than your share"
@@ -220,14 +230,19 @@ class NextCheck:
             return ""
         if self.every != self.longest:
             return _("Checked about every {} or more often.").format(duration(self.longest))
-        named = {DAY: _("Checked about once a day."), 7 * DAY: _("Checked about once a week.")}
-        return named.get(self.every) or _("Checked about every {}.").format(duration(self.every))
+        common_intervals = {
+            DAY: _("Checked about once a day."),
+            7 * DAY: _("Checked about once a week."),
+        }
+        return common_intervals.get(self.every) or _("Checked about every {}.").format(
+            duration(self.every)
+        )
 
 
 def describe_limits(unconfirmed: int, limits: Sequence[str]) -> str:
-    """Return how many checks have stopped, or wait for a share or an allowance; empty if none."""
-    shares = limits.count(WaitReason.SHARE)
-    allowances = len(limits) - shares
+    """Describe how many checks have stopped, or wait for a share or an allowance; empty if none."""
+    share_count = limits.count(WaitReason.SHARE)
+    allowance_count = len(limits) - share_count
     for_consent = plural(
         unconfirmed,
         "{} check has stopped at its ceiling. “Read all” on its page reads the rest. Until then,"
@@ -236,16 +251,20 @@ def describe_limits(unconfirmed: int, limits: Sequence[str]) -> str:
         " then, a watch checks the newest ads.",
     )
     for_share = plural(
-        shares,
+        share_count,
         "{} check waits for its share of the plan.",
         "{} checks wait for their share of the plan.",
     )
     for_allowance = plural(
-        allowances,
+        allowance_count,
         "{} check waits for an allowance. Somebody with searches left can continue it.",
         "{} checks wait for an allowance. Somebody with searches left can continue them.",
     )
-    parts = [unconfirmed and for_consent, shares and for_share, allowances and for_allowance]
+    parts = [
+        unconfirmed and for_consent,
+        share_count and for_share,
+        allowance_count and for_allowance,
+    ]
     return " ".join(part for part in parts if part)
 
 
@@ -255,13 +274,13 @@ def read_next_check(
     every: timedelta | None,
     domains: Collection[DomainName] | None = None,
 ) -> NextCheck | None:
-    """Return the next check of all that a person follows, or of these domains; None for never.
+    """Return the schedule of a user's domains, or only of `domains`; None if none is scheduled.
 
-    `every` is the rhythm of watches. What others follow is not considered: that is private.
+    `every` is the interval of watches. Other users' watches are ignored, because they are private.
     """
-    names = None if domains is None else json.dumps({one.name: None for one in domains})
-    values = {"user": user_id, "every": every, "domains": names, "limits": LIMIT_CODES}
-    row = connection.execute(_NEXT, values).one()
+    names = None if domains is None else json.dumps({domain.name: None for domain in domains})
+    parameters = {"user": user_id, "every": every, "domains": names, "limits": LIMIT_CODES}
+    row = connection.execute(_SELECT_NEXT_CHECK, parameters).one()
     if row.every is None:
         return None
     quota = read_quota(connection)

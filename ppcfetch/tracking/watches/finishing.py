@@ -1,4 +1,4 @@
-"""When the checks of a list end, from their places in the line for the rate limit."""
+"""Estimate when the checks of a domain list will finish, and explain any that are waiting."""
 
 from sqlalchemy import Connection, text
 
@@ -6,8 +6,8 @@ from ppcfetch.fetching.permits.forecast import Forecast, read_forecast
 from ppcfetch.fetching.refresh.postgres.spending import LIMIT_CODES
 from ppcfetch.tracking.watches.due import RUNNING, describe_limits
 
-# The last to end is the last in line, or the largest.
-_LAST = text("""
+# The two candidates to finish last: the last job in the queue, and the job with the most ads.
+_SELECT_SLOWEST_JOBS = text("""
 WITH checks AS MATERIALIZED (
     SELECT jobs.id, jobs.pool, jobs.turn, fetches.total_upper
     FROM list_domains
@@ -20,7 +20,7 @@ UNION
 (SELECT id FROM checks WHERE total_upper IS NOT NULL ORDER BY total_upper DESC LIMIT 1)
 """)
 
-_WAITING = text(f"""
+_COUNT_WAITING_CHECKS = text(f"""
 SELECT count(*) FILTER (WHERE needs_consent AND partly_read_at IS NULL),
     array_remove(array_agg(limited_by), NULL)
 FROM list_domains JOIN ({RUNNING}) running USING (domain) JOIN domains USING (domain)
@@ -29,17 +29,17 @@ WHERE list_id = :list
 
 
 def read_waiting(connection: Connection, list_id: int, *, with_stopped: bool = True) -> str:
-    """Return why some checks of a list have no end in sight; empty if none waits.
+    """Describe a list's checks that are stopped or waiting at a spending limit; empty if none.
 
-    The stopped check of a partly read domain is left to that domain's row.
+    A domain's stopped first check is omitted, because the domain's table row explains it.
     """
-    values = {"list": list_id, "limits": LIMIT_CODES}
-    unconfirmed, limits = connection.execute(_WAITING, values).one()
-    return describe_limits(unconfirmed if with_stopped else 0, limits or ())
+    parameters = {"list": list_id, "limits": LIMIT_CODES}
+    stopped_count, limits = connection.execute(_COUNT_WAITING_CHECKS, parameters).one()
+    return describe_limits(stopped_count if with_stopped else 0, limits or ())
 
 
 def read_last_forecast(connection: Connection, list_id: int) -> Forecast | None:
     """Return the forecast of the list's check that ends last, if there is any."""
-    last = connection.scalars(_LAST, {"list": list_id}).all()
-    forecasts = [read_forecast(connection, job_id) for job_id in last]
-    return max(filter(None, forecasts), key=lambda one: one.end, default=None)
+    job_ids = connection.scalars(_SELECT_SLOWEST_JOBS, {"list": list_id}).all()
+    forecasts = [read_forecast(connection, job_id) for job_id in job_ids]
+    return max(filter(None, forecasts), key=lambda forecast: forecast.end, default=None)

@@ -1,4 +1,9 @@
-"""How the checks of domains stand: the times and numbers that accompany their events."""
+"""Read the check times and ad counts that are shown beside a domain's news.
+
+A check is one update of a domain's ads from Google's ad archive. The latest complete check is
+compared with a baseline, the last complete check before a given time. An ad is *active* if it was
+shown within 30 days, and has *gone quiet* when it stops being active.
+"""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
@@ -14,15 +19,17 @@ from ppcfetch.tracking.news.words.descriptions import name_day
 from ppcfetch.words import _, plain
 
 BATCH = 500
-"""Domains whose checks are read together."""
+"""The number of domains whose statuses are read per query."""
 
 MAY_BE_FAILING = """(
     domains.attempted_at IS DISTINCT FROM domains.checked_at
     OR domains.complete_fetch_id IN (SELECT id FROM fetches WHERE shrunk)
 )"""
-"""A quick test before `incomplete_checks`: the last check of a row of `domains` may be there."""
+"""A cheap SQL pre-filter on `domains`: the latest check may be in the view `incomplete_checks`."""
 
-# Without an earlier check nothing was known, and days are counted from the first one.
+# One row per domain: its latest complete check, its baseline, and since when checks have failed.
+# Without a check before `:since`, the baseline is the first check (`choice` 2). With `:with_first`,
+# `base` is then 0, which means that no ad was known before.
 CHECKS = text("""
 SELECT asked.domain, latest.id AS latest, latest.finished_at AS checked_at, base.known AS base,
     base.finished_at AS compared, base.id = latest.id AND base.choice = 2 AS is_only,
@@ -50,8 +57,9 @@ CROSS JOIN LATERAL (
 ) failing
 """)
 
-# Of a first check, as on its page, the ads count that went quiet in the days before it.
-# As in `AsOf`, ads that a takedown has removed are not active.
+# One row per domain: the ads that are active, have gone quiet since the baseline, or have started.
+# A first check also counts ads that went quiet in the week before it, as the check's page does. As
+# in `AsOf`, ads that a takedown has removed from the archive are not active.
 FIGURES = text(f"""
 SELECT asked.domain, counted.*
 FROM unnest(CAST(:domains AS text[]), CAST(:then AS date[]), CAST(:now AS date[]),
@@ -77,31 +85,31 @@ CROSS JOIN LATERAL (
 
 @dataclass(frozen=True, slots=True)
 class DomainStatus:
-    """The checks of a domain since some moment, and its numbers of ads."""
+    """A domain's latest check and ad counts, compared with a baseline check."""
 
     domain: DomainName
     checked_at: datetime | None
     """End of the last complete check; None if there was none."""
     compared: datetime | None
-    """End of the check that it is compared with; None after the first check."""
+    """End of the baseline check; None if there is nothing to compare with yet."""
     active: int = 0
     new: int = 0
-    """Ads that were not there before. Whoever has read the events fills it in."""
+    """Ads added since the baseline. The caller fills this in from the domain's events."""
     quiet: int = 0
-    """Ads that have gone quiet since."""
+    """Ads that have gone quiet since the baseline."""
     failing_since: datetime | None = None
-    """It could not be read completely since then."""
+    """End of the first incomplete check after the last complete one; None if there is none."""
     has_first_check: bool = False
-    """Whether the domain was first read to its end since then."""
+    """Whether the domain's first complete check falls within the reported period."""
     name: str | None = None
-    """Of the advertiser that stands in place of the domain."""
+    """The advertiser's name, if `domain` holds an advertiser ID."""
     twins: Mapping[str, str] = field(default_factory=dict, hash=False)
-    """What to call advertisers with equal names."""
+    """Distinct labels for advertisers that have the same name, by advertiser ID."""
     running_ads: int | None = None
 
     @property
     def title(self) -> str:
-        """What people call the domain or advertiser."""
+        """The display name of the domain or advertiser."""
         return self.twins.get(self.domain.name) or plain(self.name) or self.domain.unicode
 
 
@@ -112,13 +120,15 @@ def read_domain_statuses(
     *,
     with_first: bool = True,
 ) -> Sequence[DomainStatus]:
-    """Return the status of each domain. Unless `with_first`, a first check changes nothing."""
+    """Return each domain's status. With `with_first`, a first check's results count as changes."""
     names = read_names(connection, domains)
     twins = read_twins(connection, names)
     return [
         replace(status, name=names.get(status.domain.name), twins=twins) if names else status
         for start in range(0, len(domains), BATCH)
-        for status in _statuses(connection, domains[start : start + BATCH], since, with_first)
+        for status in _read_status_batch(
+            connection, domains[start : start + BATCH], since, with_first
+        )
     ]
 
 
@@ -129,41 +139,41 @@ def read_now(connection: Connection) -> datetime:
 
 
 def since(when: datetime, now: datetime, zone: tzinfo = UTC) -> str:
-    """Return a day as one says it: Thursday, or 10 December."""
+    """Format a past day relative to `now`, such as "Thursday" or "10 December"."""
     return name_day(when.astimezone(zone).date(), now.astimezone(zone).date())
 
 
 def failing(when: datetime, now: datetime) -> str:
-    """Return that a domain could not be checked since some time."""
+    """Return the warning for a domain whose checks have been incomplete since `when`."""
     if when.astimezone(UTC).date() == now.astimezone(UTC).date():
         return _("Could not be checked completely today")
     return _("Could not be checked completely since {}").format(since(when, now))
 
 
-def _statuses(
+def _read_status_batch(
     connection: Connection,
     domains: Sequence[DomainName],
     since: datetime,
     with_first: bool,  # noqa: FBT001
 ) -> Iterator[DomainStatus]:
-    values = {"domains": list(map(str, domains)), "since": since, "with_first": with_first}
-    checks = connection.execute(CHECKS, values).all()
+    parameters = {"domains": list(map(str, domains)), "since": since, "with_first": with_first}
+    checks = connection.execute(CHECKS, parameters).all()
     checked = [row for row in checks if row.latest is not None]
-    days = {
+    date_ranges = {
         "domains": [row.domain for row in checked],
         "bases": [row.base for row in checked],
         "then": [archive_day(row.compared) for row in checked],
         "now": [archive_day(row.checked_at) for row in checked],
     }
-    figures = {row.domain: row for row in connection.execute(FIGURES, days)}
+    figures = {row.domain: row for row in connection.execute(FIGURES, date_ranges)}
     for check in checks:
-        counted = figures.get(check.domain)
+        ad_counts = figures.get(check.domain)
         yield DomainStatus(
             domain=DomainName(check.domain),
             checked_at=check.checked_at,
             compared=None if check.is_only else check.compared,
-            active=counted.active if counted else 0,
-            quiet=counted.quiet if counted else 0,
+            active=ad_counts.active if ad_counts else 0,
+            quiet=ad_counts.quiet if ad_counts else 0,
             failing_since=check.failing_since,
             has_first_check=check.base == 0,
             running_ads=check.running_ads,

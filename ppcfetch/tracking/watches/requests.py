@@ -1,4 +1,9 @@
-"""What people do that starts checks, with one set of limits for the site and the API."""
+"""User actions that start checks: look up a domain, watch it, or create and refresh a list.
+
+A check updates a domain's ads from Google's ad archive. The site and the API both call this module,
+so they enforce the same limits. If a provider bills each request (a *search*), a check has a
+*ceiling*, the most searches that it may use, and the user must accept a high ceiling first.
+"""
 
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
@@ -26,7 +31,11 @@ from ppcfetch.words import _
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Requests:
-    """Requests of people. A refusal that is returned says why not all domains are checked now."""
+    """Starts checks on behalf of users, within the site's limits.
+
+    Several methods return a *refusal*: a sentence that explains why not all domains are being
+    checked, or an empty string on success.
+    """
 
     catalogue: Catalogue
     lists: PostgresLists
@@ -37,12 +46,14 @@ class Requests:
     window: timedelta
     """The age at which a domain is outdated."""
     reach: WalkScope
+    """How far back checks read."""
     at_once: int
+    """The maximum number of concurrent look-ups per user."""
     pages_per_day: int | None
     accepts: int | None = None
-    """The ceiling in searches that the person has been shown for this action."""
+    """The ceiling in searches that the user has been shown for this action."""
     is_unattended: bool = True
-    """Whether a program acts, so that nobody can be shown a price."""
+    """Whether the caller is a program such as an API client, which cannot be shown a cost."""
 
     def check(
         self,
@@ -53,8 +64,12 @@ class Requests:
         gives_consent: bool | None = None,
         is_visit: bool = False,
     ) -> Fetch:
-        """Return a new or running check. Raises: AlreadyFresh, TooManyActive, BudgetUsed."""
-        wanted = Request(
+        """Start a check, or join the running one. Raises: AlreadyFresh, TooManyActive, BudgetUsed.
+
+        `gives_consent` lets a check that awaits consent continue; None does so only if it is free.
+        `is_visit` means that opening a page made the request, without a click.
+        """
+        request = Request(
             domain=domain,
             reason=FetchReason.PERSON,
             asked_by=user_id,
@@ -68,21 +83,21 @@ class Requests:
             is_unattended=self.is_unattended,
             is_visit=is_visit,
         )
-        return request_refresh(wanted, fetches=self.fetches, publisher=self.publisher).fetch
+        return request_refresh(request, fetches=self.fetches, publisher=self.publisher).fetch
 
     def check_outdated(self, domains: Iterable[DomainName], user_id: int) -> None:
-        """Check the outdated ones of a few domains at once. Raises: TooManyActive, BudgetUsed."""
-        asked = list(domains)
-        is_accepted = self._is_accepted(asked, self.window)
-        for domain in asked:
-            own = (
+        """Start an interactive check of each outdated domain. Raises: TooManyActive, BudgetUsed."""
+        targets = list(domains)
+        is_accepted = self._is_cost_accepted(targets, self.window)
+        for domain in targets:
+            cost = (
                 self.catalogue.read(read_cost, [domain], self.window, self.reach)
                 if is_accepted
                 else None
             )
             with suppress(AlreadyFresh):
-                each = replace(self, accepts=(own and own.ceiling) or None)
-                each.check(domain, user_id, gives_consent=False)
+                with_ceiling = replace(self, accepts=(cost and cost.ceiling) or None)
+                with_ceiling.check(domain, user_id, gives_consent=False)
 
     def watch(self, domains: Sequence[DomainName], user_id: int, role: Role | None = None) -> str:
         """Watch a few domains and check the outdated ones; return the refusal, if any."""
@@ -98,8 +113,8 @@ class Requests:
         rivals: Sequence[DomainName] = (),
     ) -> tuple[int, str]:
         """Create a list and check its outdated domains; return its ID and the refusal, if any."""
-        created = self.lists.create(user_id, name, domains, rivals)
-        return created, self._check_added(created, user_id, [*domains, *rivals])
+        list_id = self.lists.create(user_id, name, domains, rivals)
+        return list_id, self._check_added(list_id, user_id, [*domains, *rivals])
 
     def add_to_list(
         self,
@@ -109,27 +124,27 @@ class Requests:
         rivals: Sequence[DomainName] = (),
     ) -> tuple[int, str]:
         """Add domains and check the outdated ones; return how many are new, and the refusal."""
-        added = self.lists.add(list_id, user_id, domains, rivals)
-        return added, self._check_added(list_id, user_id, [*domains, *rivals])
+        added_count = self.lists.add(list_id, user_id, domains, rivals)
+        return added_count, self._check_added(list_id, user_id, [*domains, *rivals])
 
     def check_list(self, list_id: int, user_id: int, *, failed: bool = False) -> None:
-        """Check a list's outdated domains, or those whose check has failed. Raises: BudgetUsed."""
+        """Check a list's outdated domains, or instead retry the `failed`. Raises: BudgetUsed."""
         self.lists.require_editor(list_id, user_id)
         rows = self.catalogue.read(read_list_rows, list_id).rows
-        chosen = (row.domain for row in rows if (row.standing is Standing.FAILED) is failed)
-        self._request_for_list(list_id, user_id, chosen, timedelta(0) if failed else None)
+        selected = (row.domain for row in rows if (row.standing is Standing.FAILED) is failed)
+        self._request_for_list(list_id, user_id, selected, timedelta(0) if failed else None)
 
     def check_in_bulk(self, domains: Iterable[DomainName], user_id: int) -> str:
-        """Check the outdated ones of many domains; return the refusal, if any."""
+        """Queue background checks of the outdated domains; return the refusal, if any."""
         try:
-            asked = list(domains)
-            self._request(asked, self._agreed(asked, self.wish(user_id), user_id))
-        except BudgetUsed as used:
-            return str(used)
+            targets = list(domains)
+            self._request(targets, self._with_consent(targets, self.wish(user_id), user_id))
+        except BudgetUsed as error:
+            return str(error)
         return ""
 
     def wish(self, user_id: int, window: timedelta | None = None) -> BulkRequest:
-        """Return what is wanted of the domains of a person's lists."""
+        """Build the bulk request for a user's domains. `window` overrides the default max age."""
         return BulkRequest(
             FetchReason.IMPORT,
             self.window if window is None else window,
@@ -143,8 +158,8 @@ class Requests:
     def _check_added(self, list_id: int, user_id: int, domains: Iterable[DomainName]) -> str:
         try:
             self._request_for_list(list_id, user_id, dict.fromkeys(domains))
-        except BudgetUsed as used:
-            return str(used)
+        except BudgetUsed as error:
+            return str(error)
         return ""
 
     def _request_for_list(
@@ -154,27 +169,31 @@ class Requests:
         domains: Iterable[DomainName],
         window: timedelta | None = None,
     ) -> None:
-        """Request checks at the cost of the list's owner. Large ones cost the editor who asks."""
-        owner = self.lists.get(list_id, user_id).user_id
-        asked = list(domains)
-        wish = self._agreed(asked, self.wish(owner, window), user_id)
+        """Request checks, charged to the list's owner. Large checks are charged to `user_id`."""
+        owner_id = self.lists.get(list_id, user_id).user_id
+        targets = list(domains)
+        request = self._with_consent(targets, self.wish(owner_id, window), user_id)
         rivals = frozenset(self.catalogue.read(read_roles, list_id).rivals)
         try:
-            self._request(asked, replace(wish, rivals=rivals))
+            self._request(targets, replace(request, rivals=rivals))
         except BudgetUsed:
-            if owner == user_id:
+            if owner_id == user_id:
                 raise
-            used = _("This list’s checks count against its owner’s allowance, which is used up.")
-            next_check = self.catalogue.read(describe_next_check, owner, self.pages_per_day)
-            raise BudgetUsed(f"{used} {next_check}".rstrip()) from None
+            reason = _("This list’s checks count against its owner’s allowance, which is used up.")
+            next_check = self.catalogue.read(describe_next_check, owner_id, self.pages_per_day)
+            raise BudgetUsed(f"{reason} {next_check}".rstrip()) from None
 
-    def _request(self, domains: Sequence[DomainName], wish: BulkRequest) -> None:
-        request_domains(domains, wish, imports=self.imports, publisher=self.publisher)
+    def _request(self, domains: Sequence[DomainName], request: BulkRequest) -> None:
+        request_domains(domains, request, imports=self.imports, publisher=self.publisher)
 
-    def _agreed(self, domains: Sequence[DomainName], wish: BulkRequest, person: int) -> BulkRequest:
-        return replace(wish, is_accepted=self._is_accepted(domains, wish.window), payer=person)
+    def _with_consent(
+        self, domains: Sequence[DomainName], request: BulkRequest, user_id: int
+    ) -> BulkRequest:
+        return replace(
+            request, is_accepted=self._is_cost_accepted(domains, request.window), payer=user_id
+        )
 
-    def _is_accepted(self, domains: Sequence[DomainName], window: timedelta) -> bool:
+    def _is_cost_accepted(self, domains: Sequence[DomainName], window: timedelta) -> bool:
         """Return whether the ceiling that was shown still covers the checks of the domains.
 
         Raises: BudgetUsed if it does not, and they cost more than an ordinary look-up.
@@ -185,6 +204,8 @@ class Requests:
         cost = read(read_cost, domains, window, self.reach)
         is_covered = cost.ceiling <= (self.accepts or 0)
         if not is_covered and cost.searches > read(read_ordinary_searches):
-            words = _("No check was started: that now costs {}, which you have not agreed to yet.")
-            raise BudgetUsed(words.format(cost.describe()))
+            template = _(
+                "No check was started: that now costs {}, which you have not agreed to yet."
+            )
+            raise BudgetUsed(template.format(cost.describe()))
         return is_covered

@@ -1,7 +1,7 @@
-"""Schedule: request the domains that are due, some in each round.
+"""The scheduler: request checks of the due domains in each sweep (a worker's maintenance round).
 
-Each sweep reads all watched domains and requests at most fifty, so a million would need an indexed
-due date.
+Each sweep reads all watched domains and requests at most fifty. A million watches would need an
+indexed due date.
 """
 
 from collections import defaultdict
@@ -21,9 +21,9 @@ from ppcfetch.tracking.shares.share import Due
 from ppcfetch.tracking.watches.watches import PostgresWatches
 
 MAX_PER_ROUND = 50
-"""Fetches requested in one round of the sweeper."""
+"""The maximum number of new checks that one query for due domains selects."""
 SHARE = 0.9
-"""Of a person's pages a day. The rest is kept for what they look up themselves."""
+"""The fraction of a user's daily pages for scheduled checks. Manual look-ups get the rest."""
 DAY = timedelta(days=1)
 """The shortest time after which a list is refreshed."""
 
@@ -39,51 +39,51 @@ def schedule(  # noqa: PLR0913 - all but one are named
     pages_per_day: int | None = None,
     is_paced: bool = False,
 ) -> int:
-    """Request domains that are due; return how many.
+    """Request checks of the domains that are due; return how many were requested.
 
-    `every` is the rhythm of watches, None for never; lists and alerts have their own. If
-    `is_paced`, watches keep to their share of the archive's pace. Each check counts against the
-    `pages_per_day` of somebody who wants it.
+    `every` is the interval of watches, None for never; lists and alerts have their own. If
+    `is_paced`, watches stay within their share of the archive's rate limit. `reach` sets how far
+    back checks read. Each check counts against the `pages_per_day` of a user who wants it.
 
-    While the bulk pool is paused none is requested: what is due stays due.
+    Nothing is requested while the bulk pool is paused; due domains stay due.
     """
     watched.note_standstill()
     if pauses.pause_of(Pool.BULK) is not None:
         return 0
-    pages = pages_per_day and ceil(pages_per_day * SHARE)
-    chosen, paced = watched.plan(every, MAX_PER_ROUND, pages, is_paced=is_paced, reach=reach)
-    wishes = defaultdict[tuple[int, bool, bool], list[Due]](list)
-    for one in (*chosen, *paced):
-        wishes[one.user_id, one in paced, one.postpones_full].append(one)
-    if not wishes:
+    page_limit = pages_per_day and ceil(pages_per_day * SHARE)
+    unpaced, paced = watched.plan(every, MAX_PER_ROUND, page_limit, is_paced=is_paced, reach=reach)
+    batches = defaultdict[tuple[int, bool, bool], list[Due]](list)
+    for due in (*unpaced, *paced):
+        batches[due.user_id, due in paced, due.postpones_full].append(due)
+    if not batches:
         return 0
     reason = FetchReason.SCHEDULE
-    window = min(every or DAY, DAY)
-    asked, jobs = 0, list[tuple[int, Pool]]()
-    for (person, counts, postpones), own in wishes.items():
-        wish = BulkRequest(
+    max_age = min(every or DAY, DAY)
+    requested, jobs = 0, list[tuple[int, Pool]]()
+    for (user_id, uses_share, postpones), batch in batches.items():
+        request = BulkRequest(
             reason,
-            window,
-            f"{reason}:{person}",
+            max_age,
+            f"{reason}:{user_id}",
             reach,
-            person,
-            pages,
-            counts,
+            user_id,
+            page_limit,
+            uses_share,
             postpones_full=postpones,
-            ceilings={one.domain: one.ceiling for one in own if one.ceiling},
-            newest_page_only=frozenset(one.domain for one in own if one.is_newest_page),
+            ceilings={due.domain: due.ceiling for due in batch if due.ceiling},
+            newest_page_only=frozenset(due.domain for due in batch if due.is_newest_page),
         )
-        answers = [imports.resume(one.stopped, person, wish) for one in own if one.stopped]
-        for replaced in filter(None, (one.replaces for one in own)):
+        results = [imports.resume(due.stopped, user_id, request) for due in batch if due.stopped]
+        for replaced in filter(None, (due.replaces for due in batch)):
             imports.give_up(replaced)
-        new = [one.domain for one in own if not one.stopped]
+        new_domains = [due.domain for due in batch if not due.stopped]
         try:
-            answers += [imports.ask(new, wish)] if new else []
+            results += [imports.ask(new_domains, request)] if new_domains else []
         except BudgetUsed:
-            asked -= len(new)
-        asked += len(own) - sum(answer.fresh + answer.active for answer in answers)
-        jobs += [job for answer in answers for job in answer.jobs]
-    log = structlog.get_logger().bind(due=len(chosen) + len(paced), asked=asked)
+            requested -= len(new_domains)
+        requested += len(batch) - sum(result.fresh + result.active for result in results)
+        jobs += [job for result in results for job in result.jobs]
+    log = structlog.get_logger().bind(due=len(unpaced) + len(paced), asked=requested)
     log.info("schedule.requested")
     publish_committed(publisher, jobs)
-    return asked
+    return requested

@@ -1,4 +1,4 @@
-"""Who has used a provider's searches in this calendar month, and on what."""
+"""Sum this month's searches (requests that a provider bills) by user, list and domain."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -6,14 +6,14 @@ from typing import Any
 
 from sqlalchemy import Connection, Row, text
 
-_MOST_ROWS = 100
-_DEAREST_DOMAINS = 10
+_MAX_ROWS = 100
+_MAX_DOMAINS = 10
 
-_THIS_MONTH = """
+_THIS_MONTH_SQL = """
 WITH month AS (SELECT * FROM spending WHERE sent_at >= date_trunc('month', now(), 'UTC'))
 """
 
-_BY_PERSON = text(f"""{_THIS_MONTH}
+_SUM_BY_USER = text(f"""{_THIS_MONTH_SQL}
 SELECT email AS name, sum(searches) AS searches,
     coalesce(sum(searches) FILTER (WHERE purpose = 'automatic'), 0) AS automatic,
     count(*) OVER () AS rows, CAST(sum(sum(searches)) OVER () AS bigint) AS total
@@ -21,7 +21,7 @@ FROM month LEFT JOIN users ON users.id = user_id
 GROUP BY email ORDER BY searches DESC, email LIMIT :count
 """)
 
-_BY_LIST = text(f"""{_THIS_MONTH}
+_SUM_BY_LIST = text(f"""{_THIS_MONTH_SQL}
 SELECT lists.name, email, CAST(sum(searches) AS bigint) AS searches, count(*) OVER () AS rows
 FROM (SELECT domain, sum(searches) AS searches FROM month GROUP BY domain) domains
 JOIN list_domains USING (domain)
@@ -30,7 +30,7 @@ JOIN users ON users.id = lists.user_id
 GROUP BY lists.id, email ORDER BY searches DESC, lists.id LIMIT :count
 """)
 
-_BY_DOMAIN = text(f"""{_THIS_MONTH}
+_SUM_BY_DOMAIN = text(f"""{_THIS_MONTH_SQL}
 SELECT domain AS name, sum(searches) AS searches FROM month WHERE domain IS NOT NULL
 GROUP BY domain ORDER BY searches DESC, domain LIMIT :count
 """)
@@ -38,19 +38,19 @@ GROUP BY domain ORDER BY searches DESC, domain LIMIT :count
 
 @dataclass(frozen=True, slots=True)
 class Spending:
-    """Rows with a `name` and its `searches`, the dearest first."""
+    """Rows with a `name` and its `searches`, the most expensive first."""
 
     people: Sequence[Row[Any]]
-    """The name is None for commands and deleted accounts. `rows` counts those left out too."""
+    """`name` is None for CLI commands and deleted users. `rows` is the count before truncation."""
     lists: Sequence[Row[Any]]
-    """With all searches for the domains that each has now, whoever requested them."""
+    """A list's total includes all searches for its current domains, whoever requested them."""
     domains: Sequence[Row[Any]]
 
 
 def read_spending(connection: Connection) -> Spending:
     """Return the searches since the first of this month in UTC."""
     return Spending(
-        connection.execute(_BY_PERSON, {"count": _MOST_ROWS}).all(),
-        connection.execute(_BY_LIST, {"count": _MOST_ROWS}).all(),
-        connection.execute(_BY_DOMAIN, {"count": _DEAREST_DOMAINS}).all(),
+        connection.execute(_SUM_BY_USER, {"count": _MAX_ROWS}).all(),
+        connection.execute(_SUM_BY_LIST, {"count": _MAX_ROWS}).all(),
+        connection.execute(_SUM_BY_DOMAIN, {"count": _MAX_DOMAINS}).all(),
     )

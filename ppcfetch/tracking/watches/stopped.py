@@ -1,9 +1,9 @@
-"""Find the stopped checks that the schedule may take up now, each for all who want its domain.
+"""Find the stopped checks that the scheduler may now continue, or replace with a new check.
 
-A check has stopped if it has ended at its ceiling, or if it waits for a limit of its payer that
-does not bind the watcher. The schedule continues a domain's checks at most once in an interval,
-and as seldom repeats a check that has stopped. `fitting` chooses between the two.
-An agreed first check is bound by its maximum instead.
+A check has stopped if it has reached its ceiling (the most searches that it may spend), or is
+waiting at a spending limit of its payer that does not apply to the watcher. Per interval, a domain
+gets at most one continuation and one repeat; `shares.fitting` chooses between the two. A first
+check that the watcher has agreed to is limited by the agreed maximum instead.
 """
 
 from collections.abc import Iterable
@@ -21,7 +21,7 @@ from ppcfetch.tracking.shares.consent import read_unagreed
 from ppcfetch.tracking.shares.share import Due
 from ppcfetch.tracking.watches.due import DUE_TIMES, RUNNING
 
-_STOPPED = text(f"""
+_SELECT_STOPPED_CHECKS = text(f"""
 SELECT {FETCH_COLUMNS}, coalesce(
     (SELECT payer FROM jobs WHERE id = job_id), CAST(asked_by AS text)
 ) AS payer, limited_by, (SELECT task ? 'confirmed_by' FROM jobs WHERE id = job_id) AS is_read_all
@@ -30,7 +30,7 @@ JOIN fetches ON id = fetch_id
 WHERE is_at_ceiling OR limited_by IS NOT NULL
 """)
 
-_WANTED_NOW = text(f"""
+_SELECT_DUE_WATCHES = text(f"""
 SELECT user_id, domain, clock_timestamp() - min(every) AS interval_ago,
     clock_timestamp() - min(every) * 1.25 AS longest_interval_ago,
     bool_or((continued_at > clock_timestamp() - every) IS NOT true) AS may_continue,
@@ -45,43 +45,48 @@ GROUP BY user_id, domain ORDER BY min(due_at), domain, user_id
 def read_stopped_due(
     connection: Connection, every: timedelta | None, attempts: Iterable[Attempt] = ()
 ) -> list[Due]:
-    """Return the stopped checks of due domains, longest due first. `every` is that of watches.
+    """Return an entry for each watcher of each due domain that has a stopped check.
 
-    The watchers for whom a check may be continued come before the others.
+    Continuable entries come first, then the longest overdue. `every` is the interval of watches.
     """
-    stopped = {row.domain: row for row in connection.execute(_STOPPED, {"limits": LIMIT_CODES})}
+    stopped = {
+        row.domain: row
+        for row in connection.execute(_SELECT_STOPPED_CHECKS, {"limits": LIMIT_CODES})
+    }
     if not stopped:
         return []
-    due, unagreed = [], read_unagreed(connection, stopped)
+    candidates, unagreed = [], read_unagreed(connection, stopped)
     agreed = {(attempt.user_id, attempt.check.domain): attempt for attempt in attempts}
-    for wish in connection.execute(_WANTED_NOW, {"every": every, "domains": list(stopped)}):
-        row = stopped[wish.domain]
-        binds_watcher = row.limited_by in {WaitReason.SHARE, WaitReason.DAILY_ALLOWANCE}
-        if not (binds_watcher and row.payer == str(wish.user_id)):
+    for watch in connection.execute(
+        _SELECT_DUE_WATCHES, {"every": every, "domains": list(stopped)}
+    ):
+        row = stopped[watch.domain]
+        is_watch_limit = row.limited_by in {WaitReason.SHARE, WaitReason.DAILY_ALLOWANCE}
+        if not (is_watch_limit and row.payer == str(watch.user_id)):
             fetch = fetch_of(row)
-            attempt = agreed.get((wish.user_id, fetch.domain))
-            may_continue = attempt.may_continue(fetch) if attempt else wish.may_continue
-            one = Due(
+            attempt = agreed.get((watch.user_id, fetch.domain))
+            may_continue = attempt.may_continue(fetch) if attempt else watch.may_continue
+            candidate = Due(
                 fetch.domain,
-                wish.user_id,
+                watch.user_id,
                 ceiling=attempt.searches_left if attempt else None,
                 stopped=fetch,
-                may_continue=may_continue and (wish.user_id, wish.domain) not in unagreed,
-                may_replace=_may_replace(row, wish),
+                may_continue=may_continue and (watch.user_id, watch.domain) not in unagreed,
+                may_replace=_may_replace(row, watch),
             )
-            due += [one] if one.may_continue or one.may_replace else []
-    return sorted(due, key=lambda one: not one.may_continue)
+            candidates += [candidate] if candidate.may_continue or candidate.may_replace else []
+    return sorted(candidates, key=lambda candidate: not candidate.may_continue)
 
 
-def _may_replace(check: Row[Any], wish: Row[Any]) -> bool:
+def _may_replace(check: Row[Any], watch: Row[Any]) -> bool:
     """Return whether a new check would not just repeat the stopped one within an interval."""
     is_scheduled = check.reason == FetchReason.SCHEDULE
     if is_scheduled and check.limited_by == WaitReason.DAILY_ALLOWANCE:
-        return False  # It goes on by itself within a day.
+        return False  # The check resumes by itself within a day.
     if check.limited_by and not (is_scheduled or check.is_read_all):
-        return True  # It has not even had the searches of a look-up.
-    if not wish.has_short_checks and check.until is None and check.pages > 1:
-        # The cursor of a first check is worth keeping for an agreement on the next morning.
-        return bool(check.asked_at <= wish.longest_interval_ago)
-    was_the_same = not wish.has_short_checks or (is_scheduled and check.until is not None)
-    return not was_the_same or check.asked_at <= wish.interval_ago
+        return True  # The check has not even had the searches of an ordinary look-up.
+    if not watch.has_short_checks and check.until is None and check.pages > 1:
+        # Keep a first check's cursor longer: the watcher may agree to its cost the next morning.
+        return bool(check.asked_at <= watch.longest_interval_ago)
+    would_repeat = not watch.has_short_checks or (is_scheduled and check.until is not None)
+    return not would_repeat or check.asked_at <= watch.interval_ago

@@ -1,4 +1,7 @@
-"""How far each person has read the news. Looking changes nothing; only marking as read does."""
+"""Store how far each user has read the news in the inbox, and the secret of the user's feed.
+
+Each news event has a serial number, its *position*. Viewing the inbox marks nothing as read.
+"""
 
 from dataclasses import dataclass
 from datetime import datetime
@@ -10,8 +13,8 @@ from ppcfetch.catalogue.figures import RECENT
 from ppcfetch.errors import Unavailable
 from ppcfetch.infrastructure.database.engine import translated
 
-# The first visit shows a week, whose beginning then stays where it is.
-_NOTE = text("""
+# The first visit shows the past week. Later visits keep that start time.
+_RECORD_VISIT = text("""
 INSERT INTO visits (user_id, began_at, last_at, before)
 VALUES (:user, clock_timestamp(), clock_timestamp(), clock_timestamp() - CAST(:week AS interval))
 ON CONFLICT (user_id) DO UPDATE SET
@@ -20,19 +23,19 @@ ON CONFLICT (user_id) DO UPDATE SET
 RETURNING before, feed, seen_position
 """)
 
-_READ = text("SELECT before, feed, seen_position FROM visits WHERE user_id = :user")
+_SELECT_VISIT = text("SELECT before, feed, seen_position FROM visits WHERE user_id = :user")
 
-# A form from an old tab marks nothing as unread, and none marks what has yet to happen.
-_MARK = text("""
+# The position never moves back (a form in an old tab), nor beyond the newest event.
+_MARK_READ = text("""
 INSERT INTO visits (user_id, before, seen_position)
 VALUES (:user, clock_timestamp(), least(:position, last_position()))
 ON CONFLICT (user_id) DO UPDATE SET before = excluded.before, seen_position = excluded.seen_position
 WHERE excluded.seen_position > coalesce(visits.seen_position, -1)
 """)
 
-_RENEW = text("UPDATE visits SET feed = gen_random_uuid() WHERE user_id = :user")
+_RENEW_FEED_SECRET = text("UPDATE visits SET feed = gen_random_uuid() WHERE user_id = :user")
 
-_OWNER = text("""
+_SELECT_FEED_OWNER = text("""
 SELECT user_id FROM visits JOIN users ON users.id = visits.user_id
 WHERE visits.feed = :feed AND users.disabled_at IS NULL
 """)
@@ -40,50 +43,50 @@ WHERE visits.feed = :feed AND users.disabled_at IS NULL
 
 @dataclass(frozen=True, slots=True)
 class Visit:
-    """What a person has read."""
+    """A user's progress in reading the news."""
 
     before: datetime | None = None
     """When they last marked the news as read, else a week before their first visit."""
     feed: UUID | None = None
-    """The secret in the address of their feed; None before the first visit."""
+    """The secret in the URL of their feed; None before the first visit."""
     seen_position: int | None = None
     """The position up to which they have marked the news as read; None if they never have."""
 
 
 class Visits:
-    """Visits of the watchlist; reads go to an engine that may be unable to write."""
+    """Stores users' inbox visits. The `reading` engine may be read-only."""
 
     def __init__(self, reading: Engine, writing: Engine) -> None:
         self._reading = reading
         self._writing = writing
 
     def note(self, user_id: int) -> Visit:
-        """Note that a person looks at what is new. Without room to write, only read."""
+        """Record a visit and return the user's progress. If writing is unavailable, only read."""
         try:
             with translated(), self._writing.begin() as connection:
-                row = connection.execute(_NOTE, {"user": user_id, "week": RECENT}).one()
+                row = connection.execute(_RECORD_VISIT, {"user": user_id, "week": RECENT}).one()
         except Unavailable:
             return self.read(user_id)
         return Visit(*row)
 
     def read(self, user_id: int) -> Visit:
-        """Return the same as `note`, and change nothing."""
+        """Return a user's progress without recording a visit."""
         with translated(), self._reading.begin() as connection:
-            row = connection.execute(_READ, {"user": user_id}).one_or_none()
+            row = connection.execute(_SELECT_VISIT, {"user": user_id}).one_or_none()
         return Visit(*row) if row else Visit()
 
     def mark_read(self, user_id: int, position: int) -> None:
-        """Note that a person has read the news up to a position."""
+        """Mark a user's news as read up to a position."""
         with translated(), self._writing.begin() as connection:
-            connection.execute(_MARK, {"user": user_id, "position": position})
+            connection.execute(_MARK_READ, {"user": user_id, "position": position})
 
     def renew_feed(self, user_id: int) -> None:
-        """Change the address of a person's feed. The old one finds nothing from now on."""
+        """Give a user's feed a new secret, which invalidates the old URL."""
         with translated(), self._writing.begin() as connection:
-            connection.execute(_RENEW, {"user": user_id})
+            connection.execute(_RENEW_FEED_SECRET, {"user": user_id})
 
     def owner_of(self, feed: UUID) -> int | None:
-        """Return whose feed has this secret in its address."""
+        """Return the ID of the user with this feed secret; None if unknown or disabled."""
         with translated(), self._reading.begin() as connection:
-            found: int | None = connection.scalar(_OWNER, {"feed": feed})
-        return found
+            user_id: int | None = connection.scalar(_SELECT_FEED_OWNER, {"feed": feed})
+        return user_id

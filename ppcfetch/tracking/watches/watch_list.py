@@ -1,4 +1,4 @@
-"""What a person's watchlist shows: what is new there, and what they have looked up."""
+"""Read a user's recently looked-up domains, and the time from which to show news."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -14,7 +14,7 @@ from ppcfetch.tracking.watches.news import read_now
 LOOK_UPS = 5
 
 
-_LOOK_UPS = planned_once("""
+_SELECT_RECENT_LOOK_UPS = planned_once("""
 SELECT latest.domain, fetches.found, fetches.finished_at
 FROM (
     SELECT fetches.domain, max(fetches.id) AS id
@@ -28,7 +28,7 @@ ORDER BY latest.id DESC
 
 @dataclass(frozen=True, slots=True)
 class LookUp:
-    """A domain that a person had checked."""
+    """A check of a domain that a user requested, and how many ads it `found`."""
 
     domain: DomainName
     found: int
@@ -37,12 +37,12 @@ class LookUp:
 
 
 def read_since(connection: Connection, day: date | None, visit: datetime | None = None) -> datetime:
-    """Return since when a person is shown news: a chosen day, their last visit, or a week."""
+    """Return the time from which to show news: `day`, else the last `visit`, else a week ago."""
     now = read_now(connection)
     return min(datetime.combine(day, time.min, UTC), now) if day else visit or now - RECENT
 
 
 def read_look_ups(connection: Connection, user_id: int) -> Sequence[LookUp]:
-    """Return the domains that a person had checked last."""
-    rows = connection.execute(_LOOK_UPS, {"user": user_id, "count": LOOK_UPS})
+    """Return the domains that a user looked up most recently."""
+    rows = connection.execute(_SELECT_RECENT_LOOK_UPS, {"user": user_id, "count": LOOK_UPS})
     return [LookUp(DomainName(row.domain), row.found, row.finished_at) for row in rows]

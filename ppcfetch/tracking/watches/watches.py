@@ -1,4 +1,10 @@
-"""Watched domains: each person's list, and those that the schedule should request."""
+"""Store the domains that users watch, and select the due ones for the scheduler to check.
+
+Automatic checks are limited by the archive's rate limit (its *pace*) or by a provider's plan of
+paid searches. Each user gets a *share* of those requests; see `tracking.shares`. Throughout,
+`every` is the check interval of watches (None for never), and `pages` is each user's daily
+allowance of archive pages (None for unlimited).
+"""
 
 import json
 from collections.abc import Callable, Mapping, Sequence
@@ -36,14 +42,14 @@ from ppcfetch.words import _, number
 
 @dataclass(frozen=True, slots=True)
 class WatchedDomain:
-    """One line of a person's list."""
+    """A domain on a user's watchlist."""
 
     domain: DomainName
     checked_at: datetime | None
-    """When a fetch last read the domain to its end, None if none has."""
+    """The time of the last complete check; None if there was none."""
     ads: int
     is_active: bool = False
-    """Whether a fetch is under way."""
+    """Whether a check is in progress."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,24 +62,24 @@ class WatchFacts:
 
 
 MAX_WATCHES = 10_000
-"""Domains that one person may watch."""
+"""The maximum number of domains on one user's watchlist."""
 
-_ADD = text("""
+_INSERT_WATCH = text("""
 INSERT INTO watches (user_id, domain, is_rival)
 SELECT :user, :domain, :is_rival WHERE (SELECT count(*) FROM watches WHERE user_id = :user) < :most
 ON CONFLICT (user_id, domain) DO NOTHING
 """)
 
-_HAS = planned_once("SELECT true FROM watches WHERE user_id = :user AND domain = :domain")
+_SELECT_WATCH = planned_once("SELECT true FROM watches WHERE user_id = :user AND domain = :domain")
 
-_LIST_OF = planned_once(f"""
+_SELECT_WATCHED_LIST = planned_once(f"""
 SELECT lists.id, lists.name FROM ({WATCHED}) watched JOIN lists ON lists.id = list_id
 WHERE watched.user_id = :user AND domain = :domain ORDER BY lists.id LIMIT 1
 """)
 
-_REMOVE = text("DELETE FROM watches WHERE user_id = :user AND domain = :domain")
+_DELETE_WATCH = text("DELETE FROM watches WHERE user_id = :user AND domain = :domain")
 
-_LIST = planned_once("""
+_SELECT_WATCHES = planned_once("""
 SELECT watches.domain, domains.checked_at, coalesce(domains.ads, 0) AS ads,
     EXISTS (
         SELECT FROM fetches WHERE fetches.domain = watches.domain AND fetches.state = 'active'
@@ -83,9 +89,10 @@ WHERE watches.user_id = :user
 ORDER BY watches.domain LIMIT :count
 """)
 
-# One that has not begun in somebody else's line stays due, so that it can move to a shorter one.
-# It comes last, or it would keep the person's other domains out. `stopped` finds the stopped ones.
-_DUE_NOW = f"""
+# A domain whose check is queued for another user but has not begun stays due, so that it can move
+# to a shorter queue. It is sorted last, or it would crowd out the user's other domains. Stopped
+# checks are left to `read_stopped_due`.
+_DUE_NOW_SQL = f"""
 SELECT user_id, domain, min(due_at) AS due_at FROM ({DUE_TIMES}) times
 WHERE due_at <= clock_timestamp() AND (is_watch OR NOT :only_watches) AND NOT EXISTS (
     SELECT FROM fetches WHERE fetches.domain = times.domain AND fetches.state = 'active'
@@ -94,13 +101,13 @@ WHERE due_at <= clock_timestamp() AND (is_watch OR NOT :only_watches) AND NOT EX
 GROUP BY user_id, domain
 """
 
-# Everybody's longest due domain comes first, then everybody's second: nobody can fill the schedule.
-# A domain is charged to the person in whose turn it comes. What a check costs is known only at its
-# end, so under a budget nobody has more than one round of them active.
-_DUE = text(f"""
+# One row per domain to check, with the user to charge and the expected requests. Users are served
+# round-robin, longest overdue domain first, so that nobody can fill the schedule. A check's cost is
+# known only at its end, so a user with an allowance has at most `:count` active checks.
+_SELECT_DUE = text(f"""
 WITH due AS (
     SELECT *, row_number() OVER (PARTITION BY user_id ORDER BY is_queued, due_at, domain) AS turn
-    FROM ({_DUE_NOW}) coming, LATERAL (
+    FROM ({_DUE_NOW_SQL}) coming, LATERAL (
         SELECT EXISTS (SELECT FROM fetches WHERE domain = coming.domain AND state = 'active')
     ) active (is_queued)
     WHERE is_queued OR (user_id = ANY(CAST(:without AS bigint[]))) IS NOT true
@@ -121,33 +128,33 @@ SELECT domain, user_id, CASE WHEN is_queued THEN 0 ELSE coalesce((
 FROM charged ORDER BY turn, due_at, domain LIMIT :count
 """)
 
-_FACTS = text(f"""
+_COUNT_WATCHES = text(f"""
 SELECT (SELECT count(DISTINCT domain) FROM ({WANTED}) wanted WHERE every IS NULL) AS watched,
-    (SELECT count(DISTINCT domain) FROM ({_DUE_NOW}) coming) AS due
+    (SELECT count(DISTINCT domain) FROM ({_DUE_NOW_SQL}) coming) AS due
 """)
 
 
 class PostgresWatches:
-    """Watched domains; reads go to an engine that may be unable to write."""
+    """Stores users' watchlists. The `reading` engine may be read-only."""
 
     def __init__(self, reading: Engine, writing: Engine) -> None:
         self._reading = reading
         self._writing = writing
 
     def add(self, user_id: int, domain: DomainName, role: Role | None = None) -> None:
-        """Add a domain to a person's list. Raises: NotAllowedNow when the list is full.
+        """Add a domain to a user's watchlist. Raises: NotAllowedNow when the list is full.
 
         Without a role, a new domain is a client, and one that is watched already keeps its role.
         """
-        asked = {"user": user_id, "domain": domain.name, "is_rival": role is Role.RIVAL}
+        parameters = {"user": user_id, "domain": domain.name, "is_rival": role is Role.RIVAL}
         with translated(), self._writing.begin() as connection:
             count_alone(connection, user_id)
-            added = connection.execute(_ADD, asked | {"most": MAX_WATCHES}).rowcount
-            if not added and connection.scalar(_HAS, asked) is None:
+            added = connection.execute(_INSERT_WATCH, parameters | {"most": MAX_WATCHES}).rowcount
+            if not added and connection.scalar(_SELECT_WATCH, parameters) is None:
                 sentence = _("You already watch {} domains, the maximum.")
                 raise NotAllowedNow(sentence.format(number(MAX_WATCHES)))
             if role and not added:
-                connection.execute(SET_WATCH_ROLE, asked)
+                connection.execute(SET_WATCH_ROLE, parameters)
 
     def agree(
         self,
@@ -155,7 +162,7 @@ class PostgresWatches:
         shown: Mapping[DomainName, int | None],
         maximums: Mapping[DomainName, int] | None = None,
     ) -> Sequence[DomainName]:
-        """Do what `consent.agree_to_first_checks` says."""
+        """Record consent to the `shown` costs of first checks; return domains whose cost rose."""
         with translated(), self._writing.begin() as connection:
             return agree_to_first_checks(connection, user_id, shown, maximums)
 
@@ -167,44 +174,45 @@ class PostgresWatches:
     def remove(self, user_id: int, domain: DomainName) -> None:
         """End a user's watch of a domain, and withdraw that watch from a check in progress."""
         with translated(), self._writing.begin() as connection:
-            connection.execute(_REMOVE, {"user": user_id, "domain": domain.name})
+            connection.execute(_DELETE_WATCH, {"user": user_id, "domain": domain.name})
         cancel_orphans(self._writing, user_id, [domain.name])
 
     def has(self, user_id: int, domain: DomainName) -> bool:
-        """Return whether a domain is on a person's list."""
+        """Return whether a domain is on a user's watchlist."""
         with translated(), self._reading.begin() as connection:
-            return bool(connection.scalar(_HAS, {"user": user_id, "domain": domain.name}))
+            return bool(connection.scalar(_SELECT_WATCH, {"user": user_id, "domain": domain.name}))
 
     def list_of(self, user_id: int, domain: DomainName) -> tuple[int, str] | None:
-        """Return number and name of a list with which a person watches a domain, if any."""
+        """Return the ID and name of a list through which a user watches a domain, if any."""
         with translated(), self._reading.begin() as connection:
-            row = connection.execute(_LIST_OF, {"user": user_id, "domain": domain.name}).first()
+            row = connection.execute(
+                _SELECT_WATCHED_LIST, {"user": user_id, "domain": domain.name}
+            ).first()
         return None if row is None else (row.id, row.name)
 
     def of(self, user_id: int, count: int) -> Sequence[WatchedDomain]:
-        """Return the first `count` domains of a person's list, by name."""
+        """Return the first `count` domains of a user's watchlist, sorted by name."""
         with translated(), self._reading.begin() as connection:
-            rows = connection.execute(_LIST, {"user": user_id, "count": count}).all()
+            rows = connection.execute(_SELECT_WATCHES, {"user": user_id, "count": count}).all()
         return [
             WatchedDomain(DomainName(row.domain), row.checked_at, row.ads, is_active=row.active)
             for row in rows
         ]
 
     def due(self, every: timedelta | None, count: int) -> Sequence[DomainName]:
-        """Return domains that are due, longest first.
+        """Return up to `count` due domains, each user's longest overdue first.
 
-        Watched ones are due when their last check is older than `every`, None for never; those of a
-        list that is refreshed regularly, at its own pace.
+        Watches are due after the interval `every`; a scheduled list has its own interval.
         """
         return list(self.due_for(every, count))
 
     def due_for(
         self, every: timedelta | None, count: int, pages: int | None = None
     ) -> Mapping[DomainName, int]:
-        """Return the same as `due`, each with a person who wants it and has `pages` left today."""
+        """Map each due domain to the ID of a user who wants it and has `pages` left today."""
         with translated(), self._reading.begin() as connection:
             due = _read_due(connection, every, count, pages)
-        return {one.domain: one.user_id for one in due}
+        return {check.domain: check.user_id for check in due}
 
     def plan(
         self,
@@ -215,61 +223,64 @@ class PostgresWatches:
         is_paced: bool,
         reach: WalkScope | None = None,
     ) -> tuple[Sequence[Due], Sequence[Due]]:
-        """Return what to check now: at a rhythm that somebody chose, and within the watches' share.
+        """Return the checks to request now, as (checks outside the share, checks within it).
 
-        Unless `is_paced`, the rhythm of watches is a chosen one too. With a provider, everything
-        is within the share.
+        An explicitly chosen interval, such as a list's, is not limited by the share. Neither are
+        watches, unless `is_paced`. With a provider, every check is within the share.
         """
         with translated(), self._writing.begin() as connection:
-            read = partial(_read_due, connection, every, count, pages)
+            read_due = partial(_read_due, connection, every, count, pages)
             pace, reach = read_pace(connection, is_automatic=True), reach or WalkScope()
             if pace.quota:
                 return (), _plan_billed(
-                    connection, pace, read, every=every, reach=reach, pages=pages
+                    connection, pace, read_due, every=every, reach=reach, pages=pages
                 )
             stopped = _fit_stopped(connection, every, reach, share=share_of(pace), pages=pages)
             pace = pace if is_paced else Pace()
             note_stretch(connection, every, share_of(pace))
             if share_of(pace) == inf:
                 note_held_back(connection, (), pages)
-                return [*stopped, *read()], ()
-            chosen = _read_due(connection, None, count, pages)
+                return [*stopped, *read_due()], ()
+            unpaced = _read_due(connection, None, count, pages)
             if pace.continues_at:
-                return chosen, ()
-            taken = {one.domain for one in chosen}
+                return unpaced, ()
+            unpaced_domains = {check.domain for check in unpaced}
 
-            def watched(without: Sequence[int] = ()) -> list[Due]:
-                due = [*stopped, *read(only_watches=True, without=without)]
-                return [one for one in due if one.domain not in taken]
+            def read_due_watches(without: Sequence[int] = ()) -> list[Due]:
+                due = [*stopped, *read_due(only_watches=True, without=without)]
+                return [check for check in due if check.domain not in unpaced_domains]
 
-            return chosen, _within_share(connection, watched, share_of(pace), pages)
+            return unpaced, _select_within_share(
+                connection, read_due_watches, share_of(pace), pages
+            )
 
     def facts(self, every: timedelta | None) -> WatchFacts:
         """Count the domains that are watched and due."""
-        asked = {"every": every, "only_watches": False}
+        parameters = {"every": every, "only_watches": False}
         with translated(), self._reading.begin() as connection:
-            row = connection.execute(_FACTS, asked).one()
+            row = connection.execute(_COUNT_WATCHES, parameters).one()
         return WatchFacts(row.watched, row.due if every else None)
 
 
 def _plan_billed(
     connection: Connection,
     pace: Pace,
-    read: Callable[..., list[Due]],
+    read_due: Callable[..., list[Due]],
     *,
     every: timedelta | None,
     reach: WalkScope,
     pages: int | None,
 ) -> Sequence[Due]:
-    shares, chosen = note_billed_stretch(connection, every, pace), list[Due]()
+    """Select the checks that fit a provider's plan, and record shares and watchers' notices."""
+    shares, selected = note_billed_stretch(connection, every, pace), list[Due]()
     if pace.quota and not pace.continues_at:
         stopped, days = read_stopped_due(connection, every, shares.attempts), pace.quota.days_left
-        chosen = shares.choose(connection, read, reach, days, stopped=stopped, per_day=pages)
-    # Last, because the ends of checks may have to wait for the commit.
-    note_attempts(connection, shares.attempts, chosen)
+        selected = shares.choose(connection, read_due, reach, days, stopped=stopped, per_day=pages)
+    # These writes come last, because they may block finishing checks until the commit.
+    note_attempts(connection, shares.attempts, selected)
     note_costs(connection)
     note_questions(connection, every)
-    return chosen
+    return selected
 
 
 def _fit_stopped(
@@ -280,27 +291,27 @@ def _fit_stopped(
     share: float,
     pages: int | None,
 ) -> list[Due]:
-    """Return what follows stopped checks without a provider: a rest may take a day's `share`."""
+    """Continue or replace stopped checks without a provider. Each may use a day's `share`."""
     stopped = read_stopped_due(connection, every)
-    sizes = read_sizes(connection, {one.domain.name for one in stopped}) if stopped else {}
-    chosen: dict[DomainName, Due] = {}
-    for one in stopped:
-        room = Room(share, allowance=checks_left(connection, one.user_id, pages))
-        if fitted := fit_check(one, sizes[one.domain.name], reach, room):
-            chosen.setdefault(one.domain, fitted)
-    return list(chosen.values())
+    sizes = read_sizes(connection, {check.domain.name for check in stopped}) if stopped else {}
+    selected: dict[DomainName, Due] = {}
+    for check in stopped:
+        budget = Room(share, allowance=checks_left(connection, check.user_id, pages))
+        if fitted := fit_check(check, sizes[check.domain.name], reach, budget):
+            selected.setdefault(check.domain, fitted)
+    return list(selected.values())
 
 
-def _within_share(
-    connection: Connection, read: Callable[..., list[Due]], share: float, pages: int | None
+def _select_within_share(
+    connection: Connection, read_due: Callable[..., list[Due]], share: float, pages: int | None
 ) -> list[Due]:
-    """Return what may start now. A domain that others want too does not wait for a large debt."""
-    if not (due := read()):
+    """Return the checks that may start now. One user's debt never delays a shared domain."""
+    if not (due := read_due()):
         note_held_back(connection, (), pages)
         return due
     debts = Debts(connection, share)
     note_held_back(connection, debts.debtors, pages)
-    return debts.choose(read(without=debts.large_debtors) if debts.large_debtors else due)
+    return debts.choose(read_due(without=debts.large_debtors) if debts.large_debtors else due)
 
 
 def _read_due(
@@ -313,8 +324,8 @@ def _read_due(
     without: Sequence[int] = (),
     waiting: Sequence[str] = (),
 ) -> list[Due]:
-    """Return the due domains, but none for the people `without` or with a `watch_key` `waiting`."""
-    values = {"every": every, "count": count, "pages": pages, "only_watches": only_watches}
-    left_out = {"without": list(without), "waiting": json.dumps(dict.fromkeys(waiting))}
-    rows = connection.execute(_DUE, {**values, **left_out})
+    """Return due domains, excluding the user IDs in `without` and the `watch_key`s in `waiting`."""
+    parameters = {"every": every, "count": count, "pages": pages, "only_watches": only_watches}
+    exclusions = {"without": list(without), "waiting": json.dumps(dict.fromkeys(waiting))}
+    rows = connection.execute(_SELECT_DUE, {**parameters, **exclusions})
     return [Due(DomainName(row.domain), row.user_id, row.requests) for row in rows]
