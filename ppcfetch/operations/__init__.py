@@ -1,1 +1,4 @@
-"""What operators see and do, for commands, workers and the site. Start at `status`."""
+"""Tools for operators: status, diagnostics, alarms, metrics, job control and data retention.
+
+The CLI, the workers and the web console (`/ops`) share this code. Start reading at `status`.
+"""

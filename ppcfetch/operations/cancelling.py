@@ -1,4 +1,4 @@
-"""An operator cancels a job of any kind. Whatever the job has saved is kept."""
+"""Cancel a job for an operator, from the CLI or the web console. Its saved results are kept."""
 
 from sqlalchemy import Engine, text
 
@@ -7,11 +7,11 @@ from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.operations.dead_jobs import Result
 from ppcfetch.queue.postgres.kinds import Kinds, cancel
 
-_STATE = text("SELECT state FROM jobs WHERE id = :id")
+_SELECT_JOB_STATE = text("SELECT state FROM jobs WHERE id = :id")
 
 
 def cancel_job(engine: Engine, kinds: Kinds, job_id: int, action: OperatorAction) -> Result:
-    """End a queued or running job and record the action, in one transaction.
+    """Cancel a queued or running job and write the audit entry, in one transaction.
 
     This needs neither Redis nor the job's worker, whose next write is refused.
     Raises: DatabaseUnavailable: it is safe to try again.
@@ -20,5 +20,5 @@ def cancel_job(engine: Engine, kinds: Kinds, job_id: int, action: OperatorAction
         if cancel(connection, [job_id], kinds):
             note(connection, action, job_target(job_id))
             return Result(job_id)
-        state = connection.scalar(_STATE, {"id": job_id})
+        state = connection.scalar(_SELECT_JOB_STATE, {"id": job_id})
     return Result(job_id, refused=f"it is already {state}" if state else "there is no such job")

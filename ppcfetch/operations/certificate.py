@@ -1,7 +1,7 @@
-"""Notice that the site's TLS certificate is about to expire, because its renewal has failed.
+"""Detect that the site's TLS certificate is about to expire, for `ppcfetch doctor` and an alarm.
 
-The certificate is read from the site's own address: workers cannot read its file, and a proxy may
-still serve the old one after a renewal.
+The certificate is read by connecting to the site: workers cannot read its file, and a proxy may
+still serve the old certificate after a renewal.
 """
 
 import re
@@ -14,58 +14,66 @@ from urllib.parse import urlsplit
 from ppcfetch.errors import Unavailable
 from ppcfetch.operations.servers import Finding, good, warn
 
-_CHECK = "certificate"
-_NOTICE = timedelta(days=14)
-_NOTICE_SHARE = 1 / 6
-"""Of a short-lived certificate. ACME clients renew when a third of the lifetime is left."""
+_CHECK_NAME = "certificate"
+_WARNING_PERIOD = timedelta(days=14)
+_MAX_WARNING_FRACTION = 1 / 6
+"""The warning period is at most this fraction of a certificate's lifetime. ACME clients renew
+earlier, when a third is left."""
 _TIMEOUT_SECONDS = 3
 _CACHE_SECONDS = 600
-_VALIDITY = re.compile(rb"\x30[\x1e\x20\x22]" + rb"(?:\x17\x0d|\x18\x0f)(\d{12}|\d{14})Z" * 2)
-"""`Validity` of RFC 5280 in DER. Python decodes only certificates that it has verified."""
+_VALIDITY_PATTERN = re.compile(
+    rb"\x30[\x1e\x20\x22]" + rb"(?:\x17\x0d|\x18\x0f)(\d{12}|\d{14})Z" * 2
+)
+"""Matches the start and end time in a DER certificate (`Validity` in RFC 5280). Python's `ssl`
+decodes only certificates that it has verified."""
 
 
 class SiteCertificate:
-    """The certificate that an https address serves, whoever has issued it."""
+    """The certificate that an HTTPS URL serves, whoever has issued it."""
 
     def __init__(self, address: str) -> None:
         self._address = address
-        self._last: Finding | str = ""
-        """The finding, or why there is none."""
-        self._read_again_at = 0.0
+        self._cached_result: Finding | str = ""
+        """The last diagnosis, or an error message if the certificate could not be read."""
+        self._cache_expires_at = 0.0
 
     def finding(self) -> Finding:
-        """Return the line of `doctor`."""
+        """Return the diagnosis for `ppcfetch doctor`; an unreachable site is a warning."""
         try:
-            return self._cached()
+            return self._diagnose()
         except Unavailable as error:
             return warn(
-                _CHECK, str(error), "let this machine reach it, or watch its expiry yourself"
+                _CHECK_NAME, str(error), "let this machine reach it, or watch its expiry yourself"
             )
 
     def problem(self) -> str | None:
         """Return an alarm's message, or None. Raises: Unavailable if the site does not answer."""
-        finding = self._cached()
-        return f"{finding.found}; {finding.advice}" if finding.advice else None
+        diagnosis = self._diagnose()
+        return f"{diagnosis.found}; {diagnosis.advice}" if diagnosis.advice else None
 
-    def _cached(self) -> Finding:
-        if monotonic() >= self._read_again_at:
-            self._read_again_at = monotonic() + _CACHE_SECONDS
+    def _diagnose(self) -> Finding:
+        if monotonic() >= self._cache_expires_at:
+            self._cache_expires_at = monotonic() + _CACHE_SECONDS
             try:
-                self._last = _judge(self._address, *_read_validity(self._address))
+                self._cached_result = _diagnose_expiry(
+                    self._address, *_read_validity(self._address)
+                )
             except (OSError, ValueError) as error:
-                self._last = f"the certificate of {self._address} cannot be read: {error}"
-        if isinstance(self._last, str):
-            raise Unavailable(self._last)
-        return self._last
+                self._cached_result = f"the certificate of {self._address} cannot be read: {error}"
+        if isinstance(self._cached_result, str):
+            raise Unavailable(self._cached_result)
+        return self._cached_result
 
 
-def _judge(address: str, start: datetime, end: datetime) -> Finding:
-    left = end - datetime.now(UTC)
-    verb = "expires" if left > timedelta(0) else "expired"
-    found = f"the certificate of {address} {verb} on {end:%Y-%m-%d %H:%M} UTC"
-    if left > min(_NOTICE, (end - start) * _NOTICE_SHARE):
-        return good(_CHECK, found)
-    return warn(_CHECK, found, "renew it and reload the proxy; `certbot renew` says what fails")
+def _diagnose_expiry(address: str, start: datetime, end: datetime) -> Finding:
+    remaining = end - datetime.now(UTC)
+    verb = "expires" if remaining > timedelta(0) else "expired"
+    summary = f"the certificate of {address} {verb} on {end:%Y-%m-%d %H:%M} UTC"
+    if remaining > min(_WARNING_PERIOD, (end - start) * _MAX_WARNING_FRACTION):
+        return good(_CHECK_NAME, summary)
+    return warn(
+        _CHECK_NAME, summary, "renew it and reload the proxy; `certbot renew` says what fails"
+    )
 
 
 def _read_validity(address: str) -> list[datetime]:
@@ -74,11 +82,11 @@ def _read_validity(address: str) -> list[datetime]:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
     with (
-        socket.create_connection((url.hostname, url.port or 443), _TIMEOUT_SECONDS) as plain,
-        context.wrap_socket(plain, server_hostname=url.hostname) as connection,
+        socket.create_connection((url.hostname, url.port or 443), _TIMEOUT_SECONDS) as tcp,
+        context.wrap_socket(tcp, server_hostname=url.hostname) as connection,
     ):
-        found = _VALIDITY.search(connection.getpeercert(binary_form=True) or b"")
-    if found is None:
+        match = _VALIDITY_PATTERN.search(connection.getpeercert(binary_form=True) or b"")
+    if match is None:
         raise ValueError("it has no dates")
-    with_century = (f"20{time.decode()}"[-14:] for time in found.groups())
+    with_century = (f"20{time.decode()}"[-14:] for time in match.groups())
     return [datetime.strptime(f"{time}Z", "%Y%m%d%H%M%S%z") for time in with_century]

@@ -1,6 +1,7 @@
-"""After the clock was set back, correct the stored times that work would otherwise wait for.
+"""Repair stored timestamps after the database's clock was set back, so that work does not stall.
 
-Times of complete checks stay as they are: `tracking.watches.due` checks those domains again.
+Workers call this during their periodic maintenance. A domain's time of its last complete check is
+left alone, because `tracking.watches.due` schedules such a domain again.
 """
 
 from datetime import timedelta
@@ -12,20 +13,21 @@ from ppcfetch.infrastructure.database.engine import translated
 
 _TOLERANCE = timedelta(minutes=5)
 
-# The newest job covers a time in which only the site was running.
-_AHEAD = text("""
+# How far the latest recorded time is ahead of the clock. The newest job covers periods in which
+# only the site was running, so that no worker recorded the time.
+_SELECT_CLOCK_JUMP = text("""
 SELECT greatest(
     (SELECT CAST(value AS timestamptz) FROM facts WHERE name = 'clock'),
     (SELECT created_at FROM jobs ORDER BY id DESC LIMIT 1)
 ) - clock_timestamp()
 """)
 
-_NOTE_TIME = text("""
+_RECORD_CURRENT_TIME = text("""
 INSERT INTO facts (name, value) VALUES ('clock', CAST(now() AS text))
 ON CONFLICT (name) DO UPDATE SET value = excluded.value
 """)
 
-# What has happened is dated now at the latest. What lies ahead keeps its distance.
+# Times of past events are capped at now. Deadlines move back by the size of the jump (`:ahead`).
 _CORRECTIONS = (
     """
     UPDATE jobs SET created_at = least(created_at, now()),
@@ -69,13 +71,13 @@ _CORRECTIONS = (
 
 
 def correct_future_times(engine: Engine) -> bool:
-    """Compare the clock with the last call; return whether it has been set back since.
+    """Repair timestamps if the clock was set back since the last call; return whether it was.
 
     Raises: DatabaseUnavailable.
     """
     with translated(), engine.begin() as connection:
-        ahead: timedelta | None = connection.scalar(_AHEAD)
-        connection.execute(_NOTE_TIME)
+        ahead: timedelta | None = connection.scalar(_SELECT_CLOCK_JUMP)
+        connection.execute(_RECORD_CURRENT_TIME)
         if ahead is None or ahead <= _TOLERANCE:
             return False
         for correction in _CORRECTIONS:

@@ -1,9 +1,12 @@
-"""Whether workers keep dying, for the alarm `crash_loop` and for `doctor`.
+"""Detect workers that keep crashing, for the `crash_loop` alarm and `ppcfetch doctor`.
 
-A crash of a whole machine, or a deploy that kills, ends many workers, but none that started
-afterwards. So a loop needs the death of a worker that started after another death in its pool, or a
-job that has lost three workers. A loop is over after a calm of three times the dead worker's life,
-or the time between the job's recoveries, but at least twenty leases and at most an hour.
+A machine crash or a forced deploy kills many workers together, but none that started afterwards. So
+a crash loop requires either the death of a worker that started after another death in its pool, or
+a job that was recovered (taken over from a failed worker) three times.
+
+A loop ends after a crash-free period of three times the dead worker's lifetime, or three times the
+mean interval between the job's recoveries. That period is at least twenty lease durations and at
+most an hour.
 """
 
 from collections.abc import Sequence
@@ -15,11 +18,13 @@ from sqlalchemy import Connection, text
 from ppcfetch.operations.jobs import describe_kind
 from ppcfetch.pool import Pool
 
-_CALM_LEASES = 20
-"""Kubernetes waits up to five minutes before each start, and only a start reveals a death."""
-_MIN_LISTED = 10
+_MIN_CRASH_FREE_LEASES = 20
+"""The shortest crash-free period, in lease durations. A death is only recorded when the next worker
+starts, which Kubernetes may delay by five minutes."""
+_MIN_LISTED_JOBS = 10
 
-_DYING_POOLS = text("""
+# One row per pool in a crash loop. `:calm` is the shortest crash-free period.
+_SELECT_CRASHING_POOLS = text("""
 SELECT pool, count(*) AS deaths, min(died_at) AS first_at, max(died_at) AS last_at,
     (array_agg(process ORDER BY died_at DESC))[1] AS last_process
 FROM (
@@ -35,7 +40,8 @@ HAVING bool_or(earlier_death <= started_at AND now() - died_at < least(
 ORDER BY pool
 """)
 
-_RECOVERED_OFTEN = text("""
+# One row per active job with several recoveries in the last hour and no crash-free period since.
+_SELECT_REPEATEDLY_RECOVERED_JOBS = text("""
 SELECT id, kind, subject, times, (SELECT coalesce(max(threads), 0) FROM workers) AS most_threads
 FROM (
     SELECT job_id AS id, count(*) AS times, min(recovered_at) AS first_at,
@@ -49,16 +55,16 @@ WHERE state IN ('queued', 'running') AND now() - last_at < greatest(
 )
 ORDER BY times DESC, id
 """)
-_LOOPING_RECOVERIES = 3
-"""A deploy that kills can cost a job two workers, if an old worker has taken the job over."""
+_MIN_LOOP_RECOVERIES = 3
+"""Two recoveries are not yet a loop: a deploy may also kill the old worker that took a job over."""
 
 
 def describe_crash_loop(connection: Connection, lease: timedelta) -> str | None:
     """Return which workers keep dying and what to do about it; None if no worker does."""
-    values = {"pools": list(map(str, Pool)), "calm": lease * _CALM_LEASES}
-    pools = connection.execute(_DYING_POOLS, values).all()
-    jobs = connection.execute(_RECOVERED_OFTEN, values).all()
-    if not pools and all(job.times < _LOOPING_RECOVERIES for job in jobs):
+    parameters = {"pools": list(map(str, Pool)), "calm": lease * _MIN_CRASH_FREE_LEASES}
+    pools = connection.execute(_SELECT_CRASHING_POOLS, parameters).all()
+    jobs = connection.execute(_SELECT_REPEATEDLY_RECOVERED_JOBS, parameters).all()
+    if not pools and all(job.times < _MIN_LOOP_RECOVERIES for job in jobs):
         return None
     clauses = list(map(_describe_deaths, pools)) or ["jobs keep losing their workers"]
     clauses.append("look for crashes or a lack of memory in the workers' logs")
@@ -76,15 +82,15 @@ def _describe_deaths(pool: Any) -> str:
 
 
 def _describe_jobs(jobs: Sequence[Any]) -> str:
-    """List at least one worker's jobs, since a crash raises the counts of all those jobs alike."""
-    shown = jobs[: max(_MIN_LISTED, jobs[0].most_threads)]
-    listed = [
+    """List at least as many jobs as one worker runs, since its crash implicates them all."""
+    listed_jobs = jobs[: max(_MIN_LISTED_JOBS, jobs[0].most_threads)]
+    labels = [
         f"job {job.id} ({describe_kind(job.kind)} {job.subject}) {job.times:,} times"
-        for job in shown
+        for job in listed_jobs
     ]
-    if others := len(jobs) - len(shown):
-        listed.append(f"and {others:,} more")
+    if omitted := len(jobs) - len(listed_jobs):
+        labels.append(f"and {omitted:,} more")
     return (
-        f"recovered within an hour: {', '.join(listed)}; these may only have shared a worker, so"
+        f"recovered within an hour: {', '.join(labels)}; these may only have shared a worker, so"
         " stop a job (ppcfetch cancel JOB) only if its count alone keeps rising in ppcfetch status"
     )

@@ -1,4 +1,4 @@
-"""The alarm for a database that does not work, which no table can remember."""
+"""Alert operators to a database outage. Unlike other alarms, this one cannot use a table."""
 
 import time
 from collections.abc import Callable
@@ -12,14 +12,14 @@ from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.monitoring.alarm_news import Post, log_alarm, news_of
 
 NAME = "database_away"
-_REMEMBERED_MS = 7 * 24 * 3600 * 1000
+_FLAG_TTL_MS = 7 * 24 * 3600 * 1000
 
 
 class DatabaseAlarm:
-    """What one process knows of the problem.
+    """Tracks a database outage within one process, and reports its beginning and end.
 
-    All workers notice it. Redis lets one of them tell the operators; if it is unavailable as well,
-    each of them does.
+    Every worker notices the outage, but only the first to set a flag in Redis notifies operators.
+    If Redis is down too, every worker does.
     """
 
     def __init__(
@@ -31,47 +31,49 @@ class DatabaseAlarm:
         post: Post | None = None,
         now: Callable[[], float] = time.monotonic,
     ) -> None:
-        """Prepare to tell of a problem that lasts longer than patience."""
+        """Report outages that last longer than `patience`, in the log and through `post`."""
         self._redis = redis
         self._key = keys.database_alarm
-        self._patience = patience.total_seconds()
+        self._grace_seconds = patience.total_seconds()
         self._post = post
         self._now = now
-        self._since: float | None = None
-        self._is_alarm = False
-        self._told_alone = False
+        self._failing_since: float | None = None
+        self._is_active = False
+        self._notified_without_redis = False
 
     def note(self, problem: str | None) -> None:
-        """Note what was wrong with the database a moment ago, None if it worked."""
+        """Record the result of the latest database access: an error message, or None on success."""
         if problem is None:
-            if self._is_alarm and (self._forget() or self._told_alone):
-                self._tell("ended", "the database works again")
-            self._since, self._is_alarm, self._told_alone = None, False, False
+            if self._is_active and (self._clear_flag() or self._notified_without_redis):
+                self._notify("ended", "the database works again")
+            self._failing_since, self._is_active, self._notified_without_redis = None, False, False
             return
-        if self._since is None:
-            self._since = self._now()
-        if not self._is_alarm and self._now() - self._since >= self._patience:
-            self._is_alarm = True
-            if self._is_first():
-                self._tell("began", f"{problem}; ppcfetch doctor says what to do")
+        if self._failing_since is None:
+            self._failing_since = self._now()
+        if not self._is_active and self._now() - self._failing_since >= self._grace_seconds:
+            self._is_active = True
+            if self._set_flag():
+                self._notify("began", f"{problem}; ppcfetch doctor says what to do")
 
-    def _is_first(self) -> bool:
+    def _set_flag(self) -> bool:
+        """Return whether this process must notify: it set the flag first, or Redis is down."""
         try:
             with translated():
-                args = (self._key, "1", "NX", "PX", _REMEMBERED_MS)
+                args = (self._key, "1", "NX", "PX", _FLAG_TTL_MS)
                 return command(self._redis, "SET", *args) is not None
         except StreamUnavailable:
-            self._told_alone = True
+            self._notified_without_redis = True
             return True
 
-    def _forget(self) -> bool:
+    def _clear_flag(self) -> bool:
+        """Return whether this process was the one that deleted the flag."""
         try:
             with translated():
                 return bool(command(self._redis, "DEL", self._key))
         except StreamUnavailable:
             return False
 
-    def _tell(self, state: str, message: str) -> None:
+    def _notify(self, state: str, message: str) -> None:
         log_alarm(NAME, state, message)
         if self._post is not None:
             self._post(news_of(NAME, state, message))

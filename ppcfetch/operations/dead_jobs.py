@@ -1,6 +1,7 @@
-"""Dead jobs: queue them again or discard them.
+"""Retry or discard dead (permanently failed) jobs, for the CLI and the web console.
 
-The job row decides. Dead letters, the messages of dead jobs, only add details.
+The job's row in PostgreSQL is authoritative. Its dead letter, the message kept in Redis, only adds
+details.
 """
 
 from collections.abc import Sequence
@@ -18,11 +19,11 @@ from ppcfetch.queue.redis.dead_letters import RedisDeadLetters
 
 @dataclass(frozen=True, slots=True)
 class Result:
-    """What became of a job that an operator wanted to change."""
+    """The outcome of an operator's attempt to retry, discard or cancel one job."""
 
     job: int
     refused: str | None = None
-    """Why it was not changed, None if it was."""
+    """Why the job was not changed; None on success."""
     pool: Pool | None = None
     """Where a retried job is queued."""
 
@@ -38,7 +39,7 @@ def retry_dead(
 ) -> list[Result]:
     """Queue dead jobs again, from their last saved step or from the start; return each result.
 
-    While Redis is unavailable, the jobs are queued all the same, and a later sweep publishes them.
+    While Redis is unavailable, the jobs are still queued, and a worker publishes them later.
     Raises: DatabaseUnavailable: some may already be queued; it is safe to try again.
     """
     results = []
@@ -51,8 +52,9 @@ def retry_dead(
         else:
             results.append(Result(job_id, pool=queued.pool))
             to_publish |= dict(queued.jobs)
-    # Letters first: a job that dies again at once must keep its new one.
-    if _forget(letters, results):
+    # Delete before publishing, so that a job that fails again immediately keeps its new dead
+    # letter.
+    if _delete_dead_letters(letters, results):
         publish_committed(publisher, sorted(to_publish.items()))
     return results
 
@@ -66,7 +68,7 @@ def discard_dead(
 ) -> list[Result]:
     """Hide dead jobs from lists; return the result of each.
 
-    The jobs stay dead, and their fetches stay as they ended.
+    The jobs stay dead, and the checks that they belong to keep their outcome.
     Raises: DatabaseUnavailable: some may already be discarded; it is safe to try again.
     """
     results = []
@@ -76,17 +78,17 @@ def discard_dead(
             results.append(Result(job_id))
         except NotFound as refusal:
             results.append(Result(job_id, refused=str(refusal)))
-    _forget(letters, results)
+    _delete_dead_letters(letters, results)
     return results
 
 
-def _forget(letters: RedisDeadLetters, results: Sequence[Result]) -> bool:
-    """Delete the letters of changed jobs; return False if there are none, or without Redis."""
-    changed = {one.job for one in results if one.refused is None}
-    if not changed:
+def _delete_dead_letters(letters: RedisDeadLetters, results: Sequence[Result]) -> bool:
+    """Delete the changed jobs' dead letters; return False if no job changed or Redis is down."""
+    changed_ids = {result.job for result in results if result.refused is None}
+    if not changed_ids:
         return False
     try:
-        letters.forget(changed)
+        letters.forget(changed_ids)
     except StreamUnavailable as unavailable:
         structlog.get_logger().warning("letters.kept", error=str(unavailable))
         return False

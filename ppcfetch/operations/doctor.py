@@ -1,4 +1,12 @@
-"""What `doctor` says about alarms, pools, sweeps, dead jobs, settings and egresses."""
+"""Turn facts about the installation into the diagnoses that `ppcfetch doctor` prints.
+
+A diagnosis has a topic, a severity, a summary and advice. `cli.status` gathers the facts, and
+`operations.servers` diagnoses PostgreSQL and Redis.
+
+A pool is a job queue with its workers. The sweep is a periodic maintenance round, run by one worker
+at a time, whose tasks are called chores. The archive is Google's ad archive, and an egress is a
+route to it, such as a proxy.
+"""
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import timedelta
@@ -21,23 +29,24 @@ from ppcfetch.words import duration
 
 
 class Condition(StrEnum):
-    """How a pool is doing, in one word."""
+    """A one-word summary of a pool's health."""
 
     PAUSED = "paused"
     STOPPED = "stopped"
     UNKNOWN = "unknown"
     """Redis does not answer, or does not know a worker that is renewing leases."""
     PACED = "paced"
+    """The workers are waiting for a rate limit, a cooldown or the daily budget."""
     BEHIND = "behind"
     RUNNING = "running"
 
 
 def condition_of(pool: PoolState, patience: timedelta) -> Condition:
-    """Judge a pool. Patience is how long a due job may wait, and a worker may be silent."""
+    """Classify a pool. `patience` is how long a due job may wait, or a heartbeat may be missing."""
     if pool.pause is not None:
         return Condition.PAUSED
     if not pool.workers:
-        return Condition.UNKNOWN if _is_alive(pool, patience) else Condition.STOPPED
+        return Condition.UNKNOWN if _has_live_worker(pool, patience) else Condition.STOPPED
     if pool.is_paced:
         return Condition.PACED
     is_behind = pool.oldest is not None and pool.oldest > patience
@@ -55,74 +64,80 @@ def findings_of_alarms(alarms: Sequence[Alarm], chores: Sequence[FailedChore]) -
 def findings_of_queue(
     pools: Sequence[PoolState], turn: SweeperTurn | None, *, patience: timedelta
 ) -> Iterator[Finding]:
-    """Judge the queue; nothing here keeps a process from working.
+    """Diagnose the pools, the sweep and dead jobs. These problems are at most warnings.
 
-    Patience is how long a due job may wait, and a worker may be silent.
+    `patience` is how long a due job may wait, or a heartbeat may be missing.
     """
     for pool in pools:
-        yield _workers(pool, patience)
-        yield _stream(pool)
-    yield _sweeper(turn, alive=any(_is_alive(pool, patience) for pool in pools))
+        yield _diagnose_pool(pool, patience)
+        yield _diagnose_stream(pool)
+    yield _diagnose_sweeper(
+        turn, has_worker=any(_has_live_worker(pool, patience) for pool in pools)
+    )
     if dead := sum(pool.dead for pool in pools):
         advice = "ppcfetch dead list, then dead retry JOB or dead discard JOB"
-        least = "at least " if dead >= MAX_COUNTED else ""
-        yield warn("dead jobs", f"{least}{dead:,} need your decision", advice)
+        prefix = "at least " if dead >= MAX_COUNTED else ""
+        yield warn("dead jobs", f"{prefix}{dead:,} need your decision", advice)
     else:
         yield good("dead jobs", "none")
 
 
-def _is_alive(pool: PoolState, patience: timedelta) -> bool:
+def _has_live_worker(pool: PoolState, patience: timedelta) -> bool:
     """Return whether Redis or the database has recently heard from a worker."""
     is_renewed = pool.last_beat is not None and pool.last_beat <= patience
     return bool(pool.workers) or (is_renewed and not pool.has_dead_worker)
 
 
-def _workers(facts: PoolState, patience: timedelta) -> Finding:
-    pool, check = facts.pool, f"pool {facts.pool}"
-    state = f"workers: {facts.workers}, jobs due: {facts.due:,}, running: {facts.running:,}"
-    if facts.pause is not None:
-        until = f" until {facts.pause.ends_at:%Y-%m-%d %H:%M} UTC" if facts.pause.ends_at else ""
-        why = f": {facts.pause.reason}" if facts.pause.reason else ""
-        since = f"{facts.pause.since:%Y-%m-%d %H:%M} UTC{until} by {facts.pause.by}{why}"
+def _diagnose_pool(status: PoolState, patience: timedelta) -> Finding:
+    pool, topic = status.pool, f"pool {status.pool}"
+    counts = f"workers: {status.workers}, jobs due: {status.due:,}, running: {status.running:,}"
+    if status.pause is not None:
+        until = f" until {status.pause.ends_at:%Y-%m-%d %H:%M} UTC" if status.pause.ends_at else ""
+        reason = f": {status.pause.reason}" if status.pause.reason else ""
+        since = f"{status.pause.since:%Y-%m-%d %H:%M} UTC{until} by {status.pause.by}{reason}"
         return warn(
-            check, f"paused since {since}; {state}", f"to resume it: ppcfetch resume {pool}"
+            topic, f"paused since {since}; {counts}", f"to resume it: ppcfetch resume {pool}"
         )
-    condition = condition_of(facts, patience)
+    condition = condition_of(status, patience)
     if condition is Condition.STOPPED:
         advice = f"start one: ppcfetch worker --pool {pool}"
-        return warn(check, f"no worker is alive; {state}", advice)
-    if condition is Condition.UNKNOWN and facts.last_beat is not None:
-        ago = f"{duration(facts.last_beat)} ago"
-        found = f"Redis knows no worker, but one renewed a lease {ago}; {state}"
-        return warn(check, found, f"nothing, if this passes within {duration(patience)}")
+        return warn(topic, f"no worker is alive; {counts}", advice)
+    if condition is Condition.UNKNOWN and status.last_beat is not None:
+        ago = f"{duration(status.last_beat)} ago"
+        summary = f"Redis knows no worker, but one renewed a lease {ago}; {counts}"
+        return warn(topic, summary, f"nothing, if this passes within {duration(patience)}")
     if condition is Condition.PACED:
-        return good(check, f"{state}; they wait for the rate limit, so more workers would not help")
-    if condition is Condition.BEHIND and facts.oldest is not None:
-        found = f"{state}; the oldest has waited for {duration(facts.oldest)}"
-        see = f"see why (ppcfetch jobs --pool {pool}, ppcfetch explain JOB)"
+        return good(
+            topic, f"{counts}; they wait for the rate limit, so more workers would not help"
+        )
+    if condition is Condition.BEHIND and status.oldest is not None:
+        summary = f"{counts}; the oldest has waited for {duration(status.oldest)}"
+        inspect = f"see why (ppcfetch jobs --pool {pool}, ppcfetch explain JOB)"
         probe = f"run ppcfetch worker --pool {pool} --check beside each worker"
-        return warn(check, found, f"{see}, or {'start more workers' if facts.running else probe}")
-    return good(check, state)
-
-
-def _stream(facts: PoolState) -> Finding:
-    check = f"stream {facts.pool}"
-    if not facts.has_group:
-        advice = f"nothing, if a worker is running: it creates the group (pool {facts.pool})"
-        return warn(check, "has no consumer group", advice)
-    if facts.messages is not None and facts.messages.orphans:
         return warn(
-            check,
-            f"{facts.messages.orphans:,} messages were skipped by the consumer group: it was not"
+            topic, summary, f"{inspect}, or {'start more workers' if status.running else probe}"
+        )
+    return good(topic, counts)
+
+
+def _diagnose_stream(status: PoolState) -> Finding:
+    topic = f"stream {status.pool}"
+    if not status.has_group:
+        advice = f"nothing, if a worker is running: it creates the group (pool {status.pool})"
+        return warn(topic, "has no consumer group", advice)
+    if status.messages is not None and status.messages.orphans:
+        return warn(
+            topic,
+            f"{status.messages.orphans:,} messages were skipped by the consumer group: it was not"
             " created at 0, or a consumer was deleted with the messages it held",
             "nothing, if a worker is running: a sweep deletes them and publishes their jobs again",
         )
-    return good(check, "its consumer group has skipped nothing")
+    return good(topic, "its consumer group has skipped nothing")
 
 
-def _sweeper(turn: SweeperTurn | None, *, alive: bool) -> Finding:
+def _diagnose_sweeper(turn: SweeperTurn | None, *, has_worker: bool) -> Finding:
     advice = "start a worker of any pool: without one, lost messages are not replaced"
-    if alive:
+    if has_worker:
         advice = "nothing, if a worker sweeps within minutes; else read the workers' logs"
     if turn is None:
         return warn("sweeper", "no worker has swept yet", advice)
@@ -135,61 +150,61 @@ def _sweeper(turn: SweeperTurn | None, *, alive: bool) -> Finding:
 def finding_of_recovery(
     workers: Sequence[Worker], lease: timedelta, *, has_crash_loop: bool = False
 ) -> Finding:
-    """Say for which of the running workers a crash is noticed at once, and for which it is not."""
+    """Report how soon each running worker's jobs would be taken over if it crashed."""
     running = [worker for worker in workers if worker.state != "gone"]
-    longest = max((worker.lease for worker in running if worker.lease), default=lease)
-    wait = f"the lease of {duration(longest)}"
+    max_lease = max((worker.lease for worker in running if worker.lease), default=lease)
+    wait = f"the lease of {duration(max_lease)}"
     outcomes = {
         "sessions": f"within seconds if killed, after {wait} if frozen or without power",
         "pooler": f"after {wait}, since a pooler or missing rights hide database sessions",
         "release": f"after {wait}, since release 0.9.0 and older leave no evidence of a crash",
     }
-    parts = [
+    clauses = [
         f"jobs of {', '.join(names)} are taken over {outcome}"
         for evidence, outcome in outcomes.items()
         if (names := [worker.name for worker in running if worker.evidence == evidence])
     ]
     if cut_off := ", ".join(worker.name for worker in running if worker.is_cut_off):
-        found = f"alive, but cut off from the database: {cut_off}; jobs there wait for {wait}"
-        return warn("recovery", found, "check the proxy or network between worker and database")
+        summary = f"alive, but cut off from the database: {cut_off}; jobs there wait for {wait}"
+        return warn("recovery", summary, "check the proxy or network between worker and database")
     if has_crash_loop:
         advice = "look for crashes or a lack of memory in the workers' logs"
-        return warn("recovery", "; ".join(["workers keep dying", *parts]), advice)
-    return good("recovery", "; ".join(parts) or "not known until a worker runs")
+        return warn("recovery", "; ".join(["workers keep dying", *clauses]), advice)
+    return good("recovery", "; ".join(clauses) or "not known until a worker runs")
 
 
 def finding_of_verification(last: Verification | None) -> Finding:
-    """Judge what the archive was last found to do."""
-    check, advice = "archive's answers", "ppcfetch archive verify"
+    """Report the last test of whether the archive behaves as expected."""
+    topic, advice = "archive's answers", "ppcfetch archive verify"
     if last is None:
-        return warn(check, "never verified", f"find out whether they are as expected: {advice}")
-    found = f"{last.held} of {last.checks} were as expected on {last.at:%Y-%m-%d %H:%M} UTC"
+        return warn(topic, "never verified", f"find out whether they are as expected: {advice}")
+    summary = f"{last.held} of {last.checks} were as expected on {last.at:%Y-%m-%d %H:%M} UTC"
     if last.broken:
-        found = f"{found}, but not: {', '.join(last.broken)}"
-        return warn(check, found, f"see what that breaks, and what to do: {advice}")
-    return good(check, found)
+        summary = f"{summary}, but not: {', '.join(last.broken)}"
+        return warn(topic, summary, f"see what that breaks, and what to do: {advice}")
+    return good(topic, summary)
 
 
 def finding_of_transcriber(running: Transcriber | None, waiting: int, *, is_on: bool) -> Finding:
-    """Judge whether anything reads the words in pictures."""
-    check, left = "words in pictures", f"ads waiting: {waiting:,}"
+    """Report whether the OCR process is running. `waiting` counts the ads that await OCR."""
+    topic, backlog = "words in pictures", f"ads waiting: {waiting:,}"
     if running is not None:
-        return good(check, f"{running.engine} reads them; {left}")
+        return good(topic, f"{running.engine} reads them; {backlog}")
     if not is_on:
-        return good(check, "not read, because PPCFETCH_TRANSCRIBE is false")
+        return good(topic, "not read, because PPCFETCH_TRANSCRIBE is false")
     advice = missing_part() or "start the transcriber: ppcfetch transcribe"
-    return warn(check, f"nothing reads them, so most text ads get no words; {left}", advice)
+    return warn(topic, f"nothing reads them, so most text ads get no words; {backlog}", advice)
 
 
 def finding_of_models(awaited: Mapping[str, int]) -> Finding:
-    """Say how many pictures wait for the OCR model of each writing system."""
+    """Report how many pictures wait for the OCR model of each writing system."""
     counts = ", ".join(f"{name} {pictures:,}" for name, pictures in awaited.items())
     advice = f"where `ppcfetch transcribe` runs: {install_command(awaited)}"
     return warn("OCR models", f"pictures that wait for a model: {counts}", advice)
 
 
 def finding_of_settings(unknown: Sequence[str], differing: Sequence[str] = ()) -> Finding:
-    """Judge the names of the settings, and whether site and workers agree."""
+    """Warn about unknown settings, and settings that differ between the site and the workers."""
     if differing:
         advice = "use the same values everywhere, then start site and workers again"
         return warn("settings", "; ".join([*differing, *unknown]), advice)
@@ -201,9 +216,11 @@ def finding_of_settings(unknown: Sequence[str], differing: Sequence[str] = ()) -
 def finding_of_proxies(
     hops: int, *, forwarded: int, requests: int, other_prefix: int = 0
 ) -> Finding:
-    """Judge whether visitors are told apart, from how many requests came from an unknown proxy.
+    """Warn if the site seems to be behind a reverse proxy that it is not configured for.
 
-    Anybody can pretend to be one now and then.
+    `hops` is the number of trusted proxies. Of all `requests`, `forwarded` had an untrusted
+    X-Forwarded-For header, and `other_prefix` an unexpected X-Forwarded-Prefix. Anybody can forge
+    those headers, so a warning needs a majority.
     """
     if other_prefix > requests / 2:
         return warn(
@@ -222,16 +239,20 @@ def finding_of_proxies(
 
 
 def finding_of_egresses(egresses: Sequence[EgressFacts]) -> Finding:
-    """Judge the egresses: at most a warning, because their pauses end automatically."""
-    slow = [f"{one.name} is {one.state}: {one.why}" for one in egresses if one.state != "well"]
-    if slow:
-        advice = _advice_for_all(egress.why for egress in egresses) or "nothing, if this passes"
-        return warn("archive", "; ".join(slow), advice)
+    """Report throttled egresses, only as a warning because their cooldowns end automatically."""
+    throttled = [
+        f"{egress.name} is {egress.state}: {egress.why}"
+        for egress in egresses
+        if egress.state != "well"
+    ]
+    if throttled:
+        advice = _combined_advice(egress.why for egress in egresses) or "nothing, if this passes"
+        return warn("archive", "; ".join(throttled), advice)
     return good("archive", f"egresses: {len(egresses)}, none is paused")
 
 
 def findings_of_preview_hosts(failing: Sequence[FailingHost]) -> Iterator[Finding]:
-    """Name each host from which no pictures or words of ads arrive."""
+    """Warn about each host from which all downloads of ads' pictures or text fail."""
     for host in failing:
         yield warn(
             "previews",
@@ -242,7 +263,7 @@ def findings_of_preview_hosts(failing: Sequence[FailingHost]) -> Iterator[Findin
 
 
 def findings_of_failed_checks(dead: Sequence[DeadGroup]) -> Iterator[Finding]:
-    """Report the commonest error for each cause for which a source has made checks fail."""
+    """Warn about failed checks of domains, showing the commonest error for each known remedy."""
     errors: dict[Advice, str] = {}
     for group in dead:
         if group.kind == WALK and (advice := advice_for(group.error)):
@@ -251,5 +272,5 @@ def findings_of_failed_checks(dead: Sequence[DeadGroup]) -> Iterator[Finding]:
         yield warn("failed checks", error, advice)
 
 
-def _advice_for_all(errors: Iterable[str]) -> str:
+def _combined_advice(errors: Iterable[str]) -> str:
     return "; ".join(dict.fromkeys(filter(None, map(advice_for, errors))))

@@ -1,6 +1,11 @@
-"""Explain why a job is where it is, and what happens next, in words.
+"""Explain a job's status and what happens next, for `ppcfetch explain` and the web console.
 
-Every reason that applies is named. What happens next is decided by the first one.
+`explain_job` gathers a `Situation` from PostgreSQL and Redis, and the pure function `explain` puts
+it into words. Every reason for a delay is listed; the first determines what happens next.
+
+A queued job waits until it is admitted, and is then published as a message in its pool's Redis
+stream. A worker takes an expiring lease on the job and renews it with heartbeats. The sweep, a
+periodic maintenance round, publishes jobs that lack a message. See `ppcfetch.queue`.
 """
 
 from collections import Counter
@@ -38,11 +43,13 @@ from ppcfetch.words import duration
 
 NOTHING = timedelta(0)
 PUBLISHING = frozenset({"rebuilt", "admitted", "published"})
-"""Chores of a sweep without which a job may wait."""
-_LOOKED_AT = 1000
-"""How many jobs of a pool are counted at most for a place in line."""
+"""The tasks of a sweep whose failure can leave a job unpublished."""
+_MAX_JOBS_AHEAD = 1000
+"""The maximum number of jobs that are counted to find a job's queue position."""
 
-_SELECT = f"""
+# One row per job: its `JobView` columns, plus `is_suspect` and `ahead` (see `Situation`). An
+# admitted job is ranked among the admitted jobs by due time, any other by its round-robin turn.
+_JOB_FACTS_SQL = f"""
 SELECT {VIEW_COLUMNS}, jobs.admitted, jobs.needs_permit, statement_timestamp() AS now,
     jobs.starts > 0 OR CASE jobs.state WHEN 'running' THEN 0 ELSE 1 END < (
         SELECT count(*) FROM recoveries
@@ -53,27 +60,29 @@ SELECT {VIEW_COLUMNS}, jobs.admitted, jobs.needs_permit, statement_timestamp() A
             SELECT FROM jobs AS other
             WHERE other.pool = jobs.pool AND other.state = 'queued' AND NOT other.admitted
                 AND NOT other.needs_permit AND (other.turn, other.id) < (jobs.turn, jobs.id)
-            LIMIT {_LOOKED_AT}
+            LIMIT {_MAX_JOBS_AHEAD}
         ) line
     ) WHEN jobs.state = 'queued' THEN (
         SELECT count(*) FROM (
             SELECT id, due_at, state FROM jobs AS other
             WHERE other.pool = jobs.pool AND other.state IN ('queued', 'running')
                 AND other.admitted
-            ORDER BY other.id LIMIT {_LOOKED_AT}
+            ORDER BY other.id LIMIT {_MAX_JOBS_AHEAD}
         ) line
         WHERE line.state = 'queued' AND line.due_at <= statement_timestamp()
             AND (line.due_at, line.id) < (jobs.due_at, jobs.id)
     ) ELSE 0 END AS ahead
 FROM jobs
-"""  # noqa: S608 -- our own names
-_JOBS = text(f"{_SELECT} WHERE jobs.id = ANY(CAST(:ids AS bigint[])) ORDER BY jobs.id DESC")
-_JOB = text(f"""{_SELECT}
+"""  # noqa: S608 -- interpolates only constants
+_SELECT_JOBS = text(
+    f"{_JOB_FACTS_SQL} WHERE jobs.id = ANY(CAST(:ids AS bigint[])) ORDER BY jobs.id DESC"
+)
+_SELECT_JOB = text(f"""{_JOB_FACTS_SQL}
 WHERE jobs.id = coalesce(CAST(:id AS bigint), (
     SELECT job_id FROM fetches
     WHERE domain = :domain ORDER BY state = 'active' DESC, id DESC LIMIT 1
 ))
-""")  # noqa: S608 -- our own names
+""")  # noqa: S608 -- interpolates only constants
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,64 +96,65 @@ class Situation:
     sweep: timedelta
     """The longest time until the next sweep."""
     ahead: int = 0
-    """How many jobs come first, counted up to a thousand."""
+    """How many jobs are ahead in the queue, up to `_MAX_JOBS_AHEAD`."""
     admitted: bool = True
     pause: Pause | None = None
-    """The pause of its pool."""
+    """The current pause of the job's pool, if any."""
     refusals: tuple[Finding, ...] = ()
     """Servers that refuse writes."""
     sweep_errors: tuple[str, ...] = ()
     """Why sweeps fail to admit or publish jobs at the moment."""
     workers: int | None = None
-    """How many processes work for its pool. None, like all that follows, without Redis."""
+    """The number of live workers in the job's pool; None if Redis is unavailable."""
     message: MessageLocation | None = None
     owner: str | None = None
-    """The process that uses the consumer name of its holder."""
+    """The process that now uses the lease holder's consumer name, such as `bulk.1`."""
     rest: timedelta = NOTHING
-    """For how long nothing may be requested from the archive."""
+    """The remaining cooldown, during which no request may be sent to the ad archive."""
     needs_permit: bool = False
+    """Whether the job's admission depends on the rate limit."""
     is_holder_dead: bool = False
     is_holder_cut_off: bool = False
     is_suspect: bool = False
-    """The job has lost workers lately, so that its next lease may have to wait for a turn."""
+    """Whether the job recently lost a worker. Each worker runs only one such job at a time."""
     living: frozenset[str] = frozenset()
     """The consumer names of the workers that are alive."""
 
     @property
     def beat(self) -> datetime:
-        """The last sign of life."""
+        """The time of the job's last heartbeat, or else of its creation."""
         return self.job.beat_at or self.job.created_at
 
     @property
     def moved(self) -> datetime | None:
-        """When the last page was saved, or else the lease was taken."""
+        """When the job last saved a page or was leased, whichever is later."""
         return max(filter(None, (self.job.progressed_at, self.job.taken_at)), default=None)
 
 
 @dataclass(frozen=True, slots=True)
 class Explanation:
-    """Why a job is where it is."""
+    """A job's status in words: where it is (`place`), why, and what happens next."""
 
     job: JobView
     place: str
     since: datetime | None
-    """When it came there, as far as the row says."""
+    """When the job reached this status, as far as its row shows."""
     why: tuple[str, ...]
-    """What holds it up."""
+    """The reasons why the job is delayed or has stopped."""
     what_next: str
     holder: str | None = None
-    """Who runs it; the ages below are of this lease."""
+    """The worker that runs the job. The two ages below refer to its lease."""
     beat_age: timedelta | None = None
     progress_age: timedelta | None = None
     backlog: Backlog | None = None
-    """What is still to be read of the ads of its domain."""
+    """The ads of the job's domain whose text and pictures have yet to be read."""
     forecast: Forecast | None = None
-    """This and the next are known for a single job that waits for the rate limit."""
+    """Set, like `upcoming`, only by `explain_job` for a job that waits for the rate limit."""
     upcoming: Sequence[Upcoming] = ()
 
 
 Reason = tuple[str, str]
-"""What holds a job up, and what ends that."""
+"""Two clauses: why a job is delayed, and what will end the delay."""
 
 
 def explain_job(
@@ -155,29 +165,32 @@ def explain_job(
     *,
     broken: Sequence[Finding] = (),
 ) -> Explanation:
-    """Explain a job, or that of a domain's active or newest fetch.
+    """Explain a job, given its ID or a domain (meaning the domain's active or newest check).
 
-    `broken` are findings about servers that do not work. Raises: NotFound.
+    `broken` has the diagnoses of failing servers. Raises: NotFound.
     """
     job_id, domain = (None, what.name) if isinstance(what, DomainName) else (what, None)
     with translated(), engine.connect() as connection:
-        row = connection.execute(_JOB, {"id": job_id, "domain": domain}).one_or_none()
+        row = connection.execute(_SELECT_JOB, {"id": job_id, "domain": domain}).one_or_none()
     if row is None:
         raise NotFound(f"no job of {what} is stored" if domain else f"there is no job {what}")
-    [found] = _explain_rows(engine, inspector, settings, [row], broken=broken)
-    if row.needs_permit and found.job.state is JobState.QUEUED:
-        found = _with_order(engine, found)
-    if found.job.state in {JobState.QUEUED, JobState.RUNNING} and found.job.kind != MESSAGE:
-        found = _with_rate(engine, found, is_in_line=row.needs_permit)
-    return _with_backlog(engine, found)
+    [explanation] = _explain_rows(engine, inspector, settings, [row], broken=broken)
+    if row.needs_permit and explanation.job.state is JobState.QUEUED:
+        explanation = _with_forecast(engine, explanation)
+    if (
+        explanation.job.state in {JobState.QUEUED, JobState.RUNNING}
+        and explanation.job.kind != MESSAGE
+    ):
+        explanation = _with_rate_limit(engine, explanation, needs_permit=row.needs_permit)
+    return _with_backlog(engine, explanation)
 
 
 def explain_jobs(
     engine: Engine, inspector: RedisInspector, settings: Settings, job_ids: Sequence[int]
 ) -> list[Explanation]:
-    """Explain those of the jobs that exist, newest first, without their domains' backlogs."""
+    """Explain several jobs, newest first, without backlogs. Unknown IDs are ignored."""
     with translated(), engine.connect() as connection:
-        rows = connection.execute(_JOBS, {"ids": list(job_ids)}).all()
+        rows = connection.execute(_SELECT_JOBS, {"ids": list(job_ids)}).all()
     return _explain_rows(engine, inspector, settings, rows)
 
 
@@ -189,10 +202,10 @@ def _explain_rows(
     *,
     broken: Sequence[Finding] = (),
 ) -> list[Explanation]:
-    """Read what the jobs share once, and wait for a silent Redis once."""
+    """Explain job rows, reading shared facts once and waiting for at most one Redis timeout."""
     with translated(), engine.connect() as connection:
         pauses = {pool: read_any_pause(connection, pool) for pool in Pool}
-    errors = tuple(str(one) for one in failed_chores(engine) if one.chore in PUBLISHING)
+    errors = tuple(str(failure) for failure in failed_chores(engine) if failure.chore in PUBLISHING)
     situations = [
         Situation(
             view_of(row),
@@ -202,7 +215,7 @@ def _explain_rows(
             row.ahead,
             row.admitted,
             pauses[row.pool],
-            tuple(one for one in broken if one.away),
+            tuple(diagnosis for diagnosis in broken if diagnosis.away),
             errors,
             needs_permit=row.needs_permit,
             is_suspect=row.is_suspect,
@@ -210,63 +223,76 @@ def _explain_rows(
         for row in rows
     ]
     with suppress(StreamUnavailable):
-        owners, rest = inspector.owners(), inspector.resting(settings.egresses)
+        owners, cooldown = inspector.owners(), inspector.resting(settings.egresses)
         liveness = read_liveness(engine, inspector) if owners else Liveness()
         dead = dict(owners.items() & liveness.dead)
         cut_off = dict(owners.items() & liveness.cut_off)
         situations = [
             replace(
-                it,
-                workers=sum(Keys.pool_of(name) is it.job.pool for name in owners.keys() - dead),
-                message=inspector.where(it.job.id),
-                owner=owners.get(it.job.holder or ""),
-                rest=rest,
-                is_holder_dead=it.job.holder in dead,
-                is_holder_cut_off=it.job.holder in cut_off,
+                situation,
+                workers=sum(
+                    Keys.pool_of(name) is situation.job.pool for name in owners.keys() - dead
+                ),
+                message=inspector.where(situation.job.id),
+                owner=owners.get(situation.job.holder or ""),
+                rest=cooldown,
+                is_holder_dead=situation.job.holder in dead,
+                is_holder_cut_off=situation.job.holder in cut_off,
                 living=frozenset(owners.keys() - dead),
             )
-            for it in situations
+            for situation in situations
         ]
     return list(map(explain, situations))
 
 
-def _with_order(engine: Engine, found: Explanation) -> Explanation:
-    """Add when a job's turn comes, and whom the next requests belong to."""
+def _with_forecast(engine: Engine, explanation: Explanation) -> Explanation:
+    """Add when the rate limit will allow the job's next request, and who is served next."""
     with translated(), engine.connect() as connection:
-        forecast, upcoming = read_forecast(connection, found.job.id), read_upcoming(connection)
-    why = list(found.why)
+        forecast, upcoming = (
+            read_forecast(connection, explanation.job.id),
+            read_upcoming(connection),
+        )
+    why = list(explanation.why)
     if forecast:
         when = f"its own is in about {duration(forecast.next)}"
         why.append(f"requests before its next one: {forecast.ahead:,}; {when}")
     if upcoming:
-        shares = Counter(f"{one.person} (class {one.urgency})" for one in upcoming)
-        listed = ", ".join(f"{count} to {whom}" for whom, count in shares.items())
-        why.append(f"the next requests go: {listed}")
-    return replace(found, why=tuple(why), forecast=forecast, upcoming=upcoming)
+        request_counts = Counter(
+            f"{request.person} (class {request.urgency})" for request in upcoming
+        )
+        summary = ", ".join(
+            f"{count} to {requester}" for requester, count in request_counts.items()
+        )
+        why.append(f"the next requests go: {summary}")
+    return replace(explanation, why=tuple(why), forecast=forecast, upcoming=upcoming)
 
 
-def _with_rate(engine: Engine, found: Explanation, *, is_in_line: bool) -> Explanation:
+def _with_rate_limit(
+    engine: Engine, explanation: Explanation, *, needs_permit: bool
+) -> Explanation:
     """Add an outage of the archive, or else the rate limit that the job waits for."""
-    job = found.job
+    job = explanation.job
     lane = Lane.PICTURES if job.kind == PREVIEWS else Lane.SEARCHES
     with translated(), engine.connect() as connection:
         plan, outage = read_plan(connection), read_pace(connection, lane, job.pool).outage
     if outage:
         why = "all requests to the archive fail; ppcfetch status --egresses shows the last error"
-        return replace(found, why=(why, *found.why))
-    is_limited = is_in_line or lane.is_preview or job.wait_reason == WaitReason.RATE_LIMIT
+        return replace(explanation, why=(why, *explanation.why))
+    is_limited = needs_permit or lane.is_preview or job.wait_reason == WaitReason.RATE_LIMIT
     if is_limited and plan and plan.rates.get(lane):
-        return replace(found, why=(*found.why, describe_rate(plan, lane)))
-    return found
+        return replace(explanation, why=(*explanation.why, describe_rate(plan, lane)))
+    return explanation
 
 
-def _with_backlog(engine: Engine, found: Explanation) -> Explanation:
-    """Add what is left of the job's domain: the work on it goes on after a job has ended."""
+def _with_backlog(engine: Engine, explanation: Explanation) -> Explanation:
+    """Add the domain's backlog, since reading its ads continues after the job has ended."""
     with translated(), engine.connect() as connection:
-        backlog = read_backlog(connection, [found.job.subject])
-    if backlog and found.job.state is JobState.DONE:
-        found = replace(found, what_next="the words and pictures of the domain's ads are read")
-    return replace(found, backlog=backlog)
+        backlog = read_backlog(connection, [explanation.job.subject])
+    if backlog and explanation.job.state is JobState.DONE:
+        explanation = replace(
+            explanation, what_next="the words and pictures of the domain's ads are read"
+        )
+    return replace(explanation, backlog=backlog)
 
 
 def explain(it: Situation) -> Explanation:
@@ -274,9 +300,9 @@ def explain(it: Situation) -> Explanation:
     job = it.job
     match job.state:
         case JobState.QUEUED:
-            return _queued(it)
+            return _explain_queued(it)
         case JobState.RUNNING:
-            return _running(it)
+            return _explain_running(it)
         case JobState.DEAD:
             why = [job.error or "no reason was stored"]
             if job.discarded_at is not None:
@@ -293,65 +319,70 @@ def explain(it: Situation) -> Explanation:
     return Explanation(job, place, job.finished_at, (), "nothing: it has ended")
 
 
-def _queued(it: Situation) -> Explanation:
-    job = it.job
-    is_due = job.due_at <= it.now
-    reasons = list(_obstacles(it))
-    if is_due and it.needs_permit and not it.admitted:
+def _explain_queued(facts: Situation) -> Explanation:
+    job = facts.job
+    is_due = job.due_at <= facts.now
+    reasons = list(_obstacles(facts))
+    if is_due and facts.needs_permit and not facts.admitted:
         then = "it is published when its turn comes; those who wait come first, and take turns"
         reasons.append(("it waits for the rate limit, without a thread", then))
-    elif is_due and not it.admitted:
-        # Until its turn it has no message.
-        why = f"it waits for its turn; jobs ahead of it: {it.ahead:,}"
+    elif is_due and not facts.admitted:
+        # A job has no message until it is admitted.
+        why = f"it waits for its turn; jobs ahead of it: {facts.ahead:,}"
         then = f"it is published when the pool {job.pool} has room; requesters take turns"
         reasons.append((why, then))
-    elif is_due and it.workers is not None:
-        reasons.append(_place_in_line(it))
-    since = job.due_at if is_due else it.beat
-    return Explanation(job, _place(it), since, tuple(why for why, _ in reasons), reasons[0][1])
+    elif is_due and facts.workers is not None:
+        reasons.append(_queue_position_reason(facts))
+    since = job.due_at if is_due else facts.beat
+    return Explanation(
+        job, _describe_location(facts), since, tuple(why for why, _ in reasons), reasons[0][1]
+    )
 
 
-def _running(it: Situation) -> Explanation:
-    job = it.job
-    has_expired = it.beat + it.limits.lease <= it.now
-    reasons = list(_after_expiry(it) if has_expired else _while_leased(it))
+def _explain_running(facts: Situation) -> Explanation:
+    job = facts.job
+    has_expired = facts.beat + facts.limits.lease <= facts.now
+    reasons = list(_expired_lease_reasons(facts) if has_expired else _live_lease_reasons(facts))
     return Explanation(
         job,
-        _place(it),
+        _describe_location(facts),
         job.taken_at,
         tuple(why for why, _ in reasons),
         reasons[0][1] if reasons else f"it saves page {job.pages + 1:,}",
         holder=job.holder,
-        beat_age=it.now - it.beat,
-        progress_age=None if it.moved is None else it.now - it.moved,
+        beat_age=facts.now - facts.beat,
+        progress_age=None if facts.moved is None else facts.now - facts.moved,
     )
 
 
-def _obstacles(it: Situation) -> Iterator[Reason]:
+def _obstacles(facts: Situation) -> Iterator[Reason]:
     """Yield what keeps every worker from taking a job, the worst first."""
-    job = it.job
-    if it.workers is None:
-        then = f"start Redis; a sweep then publishes the job within {duration(it.sweep)}"
+    job = facts.job
+    if facts.workers is None:
+        then = f"start Redis; a sweep then publishes the job within {duration(facts.sweep)}"
         yield "Redis does not answer, so no job can start", then
-    elif it.refusals:
-        for one in it.refusals:
-            yield f"{one.found}, so no job can start", one.advice
-    elif not it.workers:
+    elif facts.refusals:
+        for refusal in facts.refusals:
+            yield f"{refusal.found}, so no job can start", refusal.advice
+    elif not facts.workers:
         then = f"start one: ppcfetch worker --pool {job.pool}"
         yield f"no worker of the pool {job.pool} is alive", then
-    if it.pause is not None:
-        yield _paused(it.pause), _until_resumed(it.pause)
-    if job.state is JobState.QUEUED and job.due_at > it.now:
+    if facts.pause is not None:
+        yield _describe_pause(facts.pause), _describe_pause_end(facts.pause)
+    if job.state is JobState.QUEUED and job.due_at > facts.now:
         due = f"it is due at {moment(job.due_at)}"
-        yield _not_due(it), f"{due}; a sweep publishes it within {duration(it.sweep)}"
-    elif it.rest:
-        yield _resting(it), "a worker that takes it earlier requeues it"
-    for error in it.sweep_errors:
+        yield (
+            _describe_postponement(facts),
+            f"{due}; a sweep publishes it within {duration(facts.sweep)}",
+        )
+    elif facts.rest:
+        yield _describe_cooldown(facts), "a worker that takes it earlier requeues it"
+    for error in facts.sweep_errors:
         then = "the next sweep tries again; if that does not help, read the workers' logs"
         yield error, then
 
 
-def _until_resumed(pause: Pause) -> str:
+def _describe_pause_end(pause: Pause) -> str:
     if pause.by == HELD_BY:
         return "nothing until that is corrected: ppcfetch doctor says how"
     if pause.ends_at:
@@ -359,108 +390,122 @@ def _until_resumed(pause: Pause) -> str:
     return f"nothing until you resume it: ppcfetch resume {pause.pool}"
 
 
-def _paused(pause: Pause) -> str:
+def _describe_pause(pause: Pause) -> str:
     return f"the pool {pause.pool} is paused {pause.told}"
 
 
-def _resting(it: Situation) -> str:
-    return f"no requests are sent to the archive until {moment(it.now + it.rest)}"
+def _describe_cooldown(facts: Situation) -> str:
+    return f"no requests are sent to the archive until {moment(facts.now + facts.rest)}"
 
 
-def _not_due(it: Situation) -> str:
-    job = it.job
+def _describe_postponement(facts: Situation) -> str:
+    job = facts.job
     error = f": {job.error}" if job.error else ""
     until = f"not due until {moment(job.due_at)}"
     if job.wait_reason == WaitReason.DISK_FULL:
         return f"{until}{error}"
-    if it.rest:
-        return f"{until}; {_resting(it)}{error}"
+    if facts.rest:
+        return f"{until}; {_describe_cooldown(facts)}{error}"
     if job.attempts:
         return f"{until}; failed attempts since the last page: {job.attempts}{error}"
     return f"{until}: the archive or our rate limit asked us to wait{error}"
 
 
-def _place_in_line(it: Situation) -> Reason:
-    """Return where a due job stands when nothing else holds it up."""
-    job, message = it.job, it.message
+def _queue_position_reason(facts: Situation) -> Reason:
+    """Explain a due, admitted job's wait from the location of its message."""
+    job, message = facts.job, facts.message
     if message is None:
-        return "it has no message yet", _swept(it)
+        return "it has no message yet", _describe_next_sweep(facts)
     if message.pool is not job.pool:
         why = f"its message is in the stream of {message.pool}, but it belongs to {job.pool}"
         return why, f"the worker that receives the message moves it to {job.pool}"
-    if it.is_suspect and message.consumer in it.living:
-        return _suspects_turn(message)
+    if facts.is_suspect and message.consumer in facts.living:
+        return _suspect_job_reason(message)
     if message.consumer is not None:
         why = f"{message.consumer} has received its message, but not started"
-        return why, f"if it does not start, a free worker takes over in {_takeover(it, message)}"
-    if it.ahead:
-        return f"jobs ahead of it: {it.ahead:,}", "a worker takes it after them"
+        return (
+            why,
+            f"if it does not start, a free worker takes over in {_takeover_delay(facts, message)}",
+        )
+    if facts.ahead:
+        return f"jobs ahead of it: {facts.ahead:,}", "a worker takes it after them"
     return "it is next", "a worker takes it as soon as a thread is free"
 
 
-def _while_leased(it: Situation) -> Iterator[Reason]:
+def _live_lease_reasons(facts: Situation) -> Iterator[Reason]:
     """Yield what is unusual about a lease that has not expired."""
-    limits, silence = it.limits, it.now - it.beat
-    expiry = f"its lease expires at {moment(it.beat + limits.lease)}; then another worker continues"
-    if it.is_holder_dead:
-        yield from _obstacles(it)
-        end = moment(it.beat + limits.lease)
+    limits, silence = facts.limits, facts.now - facts.beat
+    expiry = (
+        f"its lease expires at {moment(facts.beat + limits.lease)}; then another worker continues"
+    )
+    if facts.is_holder_dead:
+        yield from _obstacles(facts)
+        end = moment(facts.beat + limits.lease)
         then = f"its lease ends by {end}; a free worker then continues, one suspect job at a time"
-        yield f"the worker {it.job.holder} is dead, or cut off from both servers", then
+        yield f"the worker {facts.job.holder} is dead, or cut off from both servers", then
         return
-    if it.is_holder_cut_off:
-        why = f"the worker {it.job.holder} is cut off from the database"
+    if facts.is_holder_cut_off:
+        why = f"the worker {facts.job.holder} is cut off from the database"
         yield why, f"unless the worker reconnects, {expiry}"
-    elif it.workers is not None and it.owner is None:
-        yield f"no process uses the consumer name {it.job.holder}", expiry
+    elif facts.workers is not None and facts.owner is None:
+        yield f"no process uses the consumer name {facts.job.holder}", expiry
     elif silence > 2 * limits.renew:
         yield f"no heartbeat for {duration(silence)}", f"without one, {expiry}"
-    if it.pause is not None:
-        yield _paused(it.pause), "it saves its current page and is requeued"
-    if it.rest:
-        yield _resting(it), "it waits, or is requeued if that takes longer than a lease"
-    if it.moved is not None and it.now - it.moved > limits.lease:
-        end = moment(it.moved + limits.stall)
+    if facts.pause is not None:
+        yield _describe_pause(facts.pause), "it saves its current page and is requeued"
+    if facts.rest:
+        yield (
+            _describe_cooldown(facts),
+            "it waits, or is requeued if that takes longer than a lease",
+        )
+    if facts.moved is not None and facts.now - facts.moved > limits.lease:
+        end = moment(facts.moved + limits.stall)
         then = f"unless one is saved by {end}, heartbeats stop and the lease expires"
-        yield f"no page was saved for {duration(it.now - it.moved)}", then
+        yield f"no page was saved for {duration(facts.now - facts.moved)}", then
 
 
-def _after_expiry(it: Situation) -> Iterator[Reason]:
+def _expired_lease_reasons(facts: Situation) -> Iterator[Reason]:
     """Yield what a job with an expired lease waits for."""
-    yield from _obstacles(it)
-    why = f"the lease of {it.job.holder} expired at {moment(it.beat + it.limits.lease)}"
-    if it.workers is not None and it.message is None:
-        yield f"{why}, and the job has no message", _swept(it)
-    elif it.message is None or it.message.consumer is None:
+    yield from _obstacles(facts)
+    why = f"the lease of {facts.job.holder} expired at {moment(facts.beat + facts.limits.lease)}"
+    if facts.workers is not None and facts.message is None:
+        yield f"{why}, and the job has no message", _describe_next_sweep(facts)
+    elif facts.message is None or facts.message.consumer is None:
         yield why, "the worker that receives its message continues after the last page"
-    elif it.is_suspect and _is_claimed(it, it.message):
-        yield _suspects_turn(it.message)
+    elif facts.is_suspect and _is_taken_over(facts, facts.message):
+        yield _suspect_job_reason(facts.message)
     else:
-        yield why, f"a free worker takes over in {_takeover(it, it.message)} at the latest"
+        yield (
+            why,
+            f"a free worker takes over in {_takeover_delay(facts, facts.message)} at the latest",
+        )
 
 
-def _is_claimed(it: Situation, message: MessageLocation) -> bool:
+def _is_taken_over(facts: Situation, message: MessageLocation) -> bool:
     """Return whether a living worker got the message well after the job's last heartbeat."""
-    return message.consumer in it.living and it.now - message.idle > it.beat + it.limits.renew
+    return (
+        message.consumer in facts.living
+        and facts.now - message.idle > facts.beat + facts.limits.renew
+    )
 
 
-def _suspects_turn(message: MessageLocation) -> Reason:
+def _suspect_job_reason(message: MessageLocation) -> Reason:
     why = f"it has lost a worker, so it waits as a suspect job at {message.consumer}"
     return why, "it gets its turn: a worker runs one suspect at a time, the longest waiting first"
 
 
-def _takeover(it: Situation, message: MessageLocation) -> str:
-    return duration(max(it.limits.lease - message.idle, NOTHING) + it.limits.renew)
+def _takeover_delay(facts: Situation, message: MessageLocation) -> str:
+    return duration(max(facts.limits.lease - message.idle, NOTHING) + facts.limits.renew)
 
 
-def _swept(it: Situation) -> str:
-    return f"a sweep publishes it within {duration(it.sweep)}"
+def _describe_next_sweep(facts: Situation) -> str:
+    return f"a sweep publishes it within {duration(facts.sweep)}"
 
 
-def _place(it: Situation) -> str:
-    if it.workers is None:
+def _describe_location(facts: Situation) -> str:
+    if facts.workers is None:
         return "unknown: Redis does not answer"
-    message = it.message
+    message = facts.message
     if message is None:
         return "not yet offered to the workers"
     if message.consumer is None:
@@ -470,5 +515,5 @@ def _place(it: Situation) -> str:
 
 
 def moment(at: datetime) -> str:
-    """Return a time to the second."""
+    """Format a UTC time to the second."""
     return f"{at:%Y-%m-%d %H:%M:%S} UTC"

@@ -1,7 +1,7 @@
-"""Names that people wanted removed: the advertiser stays, and pages show its ID instead.
+"""Hide an advertiser's name on request (`ppcfetch hide`), so that pages show its ID instead.
 
-Only `advertisers.hidden` is set here. The triggers `hide_name` and `apply_hidden` in the schema
-remove the name from what is stored and from all that is written later, so no other code checks it.
+This module sets `advertisers.hidden`. The triggers `hide_name` and `apply_hidden` in the schema
+remove the name from stored data and from later writes, so other code need not check the flag.
 """
 
 from sqlalchemy import Connection, Engine, text
@@ -12,23 +12,25 @@ from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.reporting.messages.scope import DOMAINS
 from ppcfetch.tracking.suggestions.forgetting import hide_suggested
 
-# Waits for all who are writing names, and has later ones wait: see `hidden_pattern`.
-_LOCK = text("SELECT pg_advisory_xact_lock(hashtextextended('ppcfetch.hidden names', 0))")
-_SET = text("UPDATE advertisers SET hidden = :hidden WHERE advertiser_id = :advertiser")
-# So that the legal name comes back as soon as the name does.
-_FORGET_PROFILE = text("""
+# Waits for transactions that write names, and blocks new ones; see `hidden_pattern` in the schema.
+_LOCK_NAMES = text("SELECT pg_advisory_xact_lock(hashtextextended('ppcfetch.hidden names', 0))")
+_SET_HIDDEN = text("UPDATE advertisers SET hidden = :hidden WHERE advertiser_id = :advertiser")
+# Has the profile fetched again, so that the legal name returns together with the display name.
+_RESET_PROFILE = text("""
 UPDATE advertisers SET profile_at = NULL, verified = NULL
 WHERE advertiser_id = :advertiser AND hidden
 """)
-# A finding outlives the suggestion that named it.
-_HIDE_FOUND = text("""
+# A brand alert's finding may still hold the name after the search suggestion that supplied it is
+# gone.
+_HIDE_BRAND_FINDING = text("""
 INSERT INTO advertisers (advertiser_id, hidden)
 SELECT target, true FROM brand_findings WHERE target = :advertiser AND name IS NOT NULL LIMIT 1
 ON CONFLICT DO NOTHING
 """)
-# A message that waits for another attempt has its text in the checkpoint. It is written anew.
-# Its notes name followed advertisers without their IDs.
-_REWRITE_MESSAGES = text(f"""
+# A notification that awaits a retry has its text in the job's checkpoint; clearing that regenerates
+# the text. Followers are matched too, since a notification's notes name advertisers without their
+# IDs.
+_RESET_UNSENT_NOTIFICATIONS = text(f"""
 UPDATE jobs SET checkpoint = '{{}}' WHERE id IN (
     SELECT id FROM jobs
     WHERE kind = 'message' AND (state = 'queued' OR state = 'dead') AND (
@@ -39,8 +41,8 @@ UPDATE jobs SET checkpoint = '{{}}' WHERE id IN (
     )
     ORDER BY id FOR UPDATE
 )
-""")  # noqa: S608 -- our own text
-_HIDDEN = text("""
+""")  # noqa: S608 -- interpolates only constants
+_SELECT_HIDDEN_IDS = text("""
 SELECT advertiser_id FROM advertisers WHERE hidden AND advertiser_id > :after
 ORDER BY advertiser_id LIMIT :count
 """)
@@ -49,19 +51,19 @@ ORDER BY advertiser_id LIMIT :count
 def hide_name(engine: Engine, advertiser_id: str, action: OperatorAction, *, hidden: bool) -> None:
     """Hide the name of an advertiser, or let it be shown again. Raises: NotFound."""
     with translated(), engine.begin() as connection:
-        values = {"advertiser": advertiser_id, "hidden": hidden}
+        parameters = {"advertiser": advertiser_id, "hidden": hidden}
         if hidden:
-            connection.execute(_LOCK)
-            connection.execute(_REWRITE_MESSAGES, values)
+            connection.execute(_LOCK_NAMES)
+            connection.execute(_RESET_UNSENT_NOTIFICATIONS, parameters)
             hide_suggested(connection, advertiser_id)
-            connection.execute(_HIDE_FOUND, values)
+            connection.execute(_HIDE_BRAND_FINDING, parameters)
         else:
-            connection.execute(_FORGET_PROFILE, values)
-        if not connection.execute(_SET, values).rowcount:
+            connection.execute(_RESET_PROFILE, parameters)
+        if not connection.execute(_SET_HIDDEN, parameters).rowcount:
             raise NotFound(f"there is no advertiser {advertiser_id} here")
         note(connection, action, f"advertiser {advertiser_id}")
 
 
 def hidden_advertisers(connection: Connection, count: int, *, after: str = "") -> list[str]:
-    """Return the IDs of advertisers whose names are hidden; `after` ended the previous page."""
-    return list(connection.scalars(_HIDDEN, {"count": count, "after": after}))
+    """Return a page of hidden advertisers' IDs; `after` is the previous page's last ID."""
+    return list(connection.scalars(_SELECT_HIDDEN_IDS, {"count": count, "after": after}))

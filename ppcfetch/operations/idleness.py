@@ -1,10 +1,11 @@
-"""Which chores and alarms can be skipped: one read-only statement in place of dozens.
+"""Find the maintenance tasks and alarms that can be skipped, with one query instead of dozens.
 
-Each column is named after a chore or an alarm, and is true if it may have something to do. The
-conditions are deliberately wider than the real ones, which stay with the chore or the alarm. What
-has no column always runs, and so does everything while any of them has a problem.
+Every few seconds a worker runs a sweep of maintenance tasks (chores), then looks for alarms. This
+continues even when nothing is queued, because it is how lost work is noticed.
 
-Sweeps and alarms never stop altogether when nothing is queued: they are how a loss is noticed.
+Each column below is named after a chore or an alarm, and is true if that may have work to do. The
+conditions are deliberately broader than the exact ones in the chore or alarm itself. Anything
+without a column always runs.
 """
 
 from sqlalchemy import Engine, TextClause, exc, text
@@ -16,8 +17,9 @@ from ppcfetch.tracking.events.activity import COUNTING_RULES
 from ppcfetch.tracking.scope import IS_ANY_FOLLOWED
 from ppcfetch.verdicts.store import MARKED_OTHER
 
-# `correct_future_times` belongs to "scheduled". It notes the time, so it runs once a minute.
-_CHORES = text(f"""
+# One row with a flag per chore; no row while any chore is failing, so that all chores run.
+# "scheduled" is true at least once a minute, so that its `correct_future_times` records the time.
+_SELECT_NEEDED_CHORES = text(f"""
 SELECT has_jobs AS admitted, has_jobs AS published,
     has_alerts OR EXISTS (SELECT FROM brand_queue) OR EXISTS (SELECT FROM mention_queue) AS alerts,
     EXISTS (SELECT FROM wording_queue) OR EXISTS (SELECT FROM event_queue)
@@ -35,9 +37,10 @@ FROM (
         EXISTS (SELECT FROM brand_alerts) AS has_alerts
 ) site
 WHERE NOT EXISTS (SELECT FROM failed_chores)
-""")  # noqa: S608 -- our own text
+""")  # noqa: S608 -- interpolates only constants
 
-_ALARMS = text(f"""
+# One row with a flag per alarm; no row while any problem is stored, so that all are evaluated.
+_SELECT_POSSIBLE_ALARMS = text(f"""
 SELECT has_jobs AS stuck_interactive, has_jobs AS stuck_bulk, has_jobs AS ledger_differs,
     has_jobs OR EXISTS (SELECT FROM worker_runs WHERE died_at > now() - interval '1 hour')
         AS crash_loop,
@@ -63,17 +66,17 @@ FROM (
         EXISTS (SELECT FROM quota) AS has_plan, {MAY_HAVE_OTHER_RELEASE} AS has_other_release
 ) site
 WHERE NOT EXISTS (SELECT FROM alarms)
-""")  # noqa: S608 -- our own text
+""")  # noqa: S608 -- interpolates only constants
 
 
 def idle_chores(engine: Engine) -> frozenset[str]:
     """Return the chores of a sweep that have nothing to do; none while a failure is stored."""
-    return _false_columns(engine, _CHORES)
+    return _false_columns(engine, _SELECT_NEEDED_CHORES)
 
 
 def quiet_alarms(engine: Engine) -> frozenset[str]:
-    """Return the alarms that can have no cause now; none while a problem is stored."""
-    return _false_columns(engine, _ALARMS)
+    """Return the alarms that cannot be triggered now; none while a problem is stored."""
+    return _false_columns(engine, _SELECT_POSSIBLE_ALARMS)
 
 
 def _false_columns(engine: Engine, statement: TextClause) -> frozenset[str]:
@@ -81,5 +84,5 @@ def _false_columns(engine: Engine, statement: TextClause) -> frozenset[str]:
         with translated(), engine.begin() as connection:
             row = connection.execute(statement).mappings().one_or_none()
     except (PpcFetchError, exc.DBAPIError):
-        return frozenset()  # One locked or broken table must not stop what does not need it.
+        return frozenset()  # Skip nothing: a locked or broken table must not stop other tasks.
     return frozenset(name for name, is_needed in (row or {}).items() if not is_needed)

@@ -1,7 +1,8 @@
-"""Call off the checks of `ppcfetch import` that nobody else wants.
+"""Cancel the checks (updates of a domain's ads) that only `ppcfetch import` has requested.
 
-That is no *Stop*, after which a page waits a day before it requests a check again. A check that has
-found nothing is deleted, as if it had never been requested. Any other ends and keeps its ads.
+This implements `ppcfetch cancel --imports`. A check that has found no ads is deleted as if it had
+never been requested; any other ends and keeps its ads. Unlike the site's Stop button, this does not
+make the domain's page wait a day before requesting another check.
 """
 
 from collections.abc import Iterator, Sequence
@@ -17,8 +18,9 @@ from ppcfetch.queue.postgres.kinds import cancel
 from ppcfetch.tracking.lists.cancelling import BATCH
 from ppcfetch.tracking.scope import is_in_a_list, is_wanted
 
-# The checks that an import has queued or joined. Those of lists have the same reason, but a payer.
-_IMPORTED = text("""
+# Checks that an import has queued or joined. Checks for users' lists also have the reason 'import',
+# but have `asked_by` set.
+_SELECT_IMPORTED_CHECKS = text("""
 SELECT id FROM fetches
 WHERE state = 'active' AND (
     reason = 'import' AND asked_by IS NULL
@@ -27,20 +29,21 @@ WHERE state = 'active' AND (
 ORDER BY id
 """)
 
-_NEITHER_LISTED_NOR_WATCHED = text(f"""
+_SELECT_UNWANTED_CHECKS = text(f"""
 SELECT job_id, domain FROM fetches
 WHERE id = ANY(CAST(:ids AS bigint[]))
     AND NOT {is_in_a_list("fetches.domain")}
     AND NOT {is_wanted("fetches.domain")}
-""")  # noqa: S608 -- our own text
+""")  # noqa: S608 -- interpolates only constants
 
 _LOCK_DOMAINS = text("""
 SELECT domain, attempted_at FROM domains WHERE domain = ANY(CAST(:domains AS text[]))
 ORDER BY domain FOR UPDATE
 """)
 
-# A job is deleted with its check. A job with a message stays, or the message is dead-lettered.
-_KEEP_ADMITTED_JOBS = text("""
+# Deleting a check deletes its job. An admitted job must stay, or its Redis message would be
+# dead-lettered.
+_DETACH_ADMITTED_JOBS = text("""
 UPDATE jobs SET fetch_id = NULL WHERE id = ANY(CAST(:jobs AS bigint[])) AND admitted
 """)
 
@@ -64,36 +67,36 @@ WHERE domains.domain = earlier.domain AND domains.attempted_at IS DISTINCT FROM 
 
 def read_imported_checks(connection: Connection) -> Sequence[int]:
     """Return the IDs of the active checks that `ppcfetch import` has requested."""
-    return connection.scalars(_IMPORTED).all()
+    return connection.scalars(_SELECT_IMPORTED_CHECKS).all()
 
 
 def call_off(engine: Engine, fetch_ids: Sequence[int]) -> Iterator[tuple[int, int]]:
-    """Call off those imported checks that no person, list, watch or other command wants.
+    """Cancel the given checks that no user, list, watch or other command wants.
 
-    After each committed batch, yield how many checks were looked at and called off so far.
+    After each committed batch, yield how many checks were examined and how many cancelled so far.
     Raises: DatabaseUnavailable: it is safe to try again.
     """
-    called_off = 0
+    cancelled = 0
     for start in range(0, len(fetch_ids), BATCH):
         batch = list(fetch_ids[start : start + BATCH])
         with translated(), engine.begin() as connection:
-            called_off += _call_off_batch(connection, batch)
-        yield start + len(batch), called_off
+            cancelled += _cancel_batch(connection, batch)
+        yield start + len(batch), cancelled
 
 
-def _call_off_batch(connection: Connection, fetch_ids: Sequence[int]) -> int:
+def _cancel_batch(connection: Connection, fetch_ids: Sequence[int]) -> int:
     keep_from_joining(connection, fetch_ids)
     abandoned = leave_checks(connection, lock_parties(connection, fetch_ids), [IMPORT])
     ids = [check.fetch_id for check in abandoned]
-    unwanted = connection.execute(_NEITHER_LISTED_NOR_WATCHED, {"ids": ids}).all()
+    unwanted = connection.execute(_SELECT_UNWANTED_CHECKS, {"ids": ids}).all()
     jobs, domains = [row.job_id for row in unwanted], [row.domain for row in unwanted]
     cancel(connection, jobs, kinds={})  # Their checks end below.
     locked = connection.execute(_LOCK_DOMAINS, {"domains": domains})
     attempts = {row.domain: row.attempted_at for row in locked}
-    connection.execute(_KEEP_ADMITTED_JOBS, {"jobs": jobs})
+    connection.execute(_DETACH_ADMITTED_JOBS, {"jobs": jobs})
     deleted = connection.execute(_DELETE_EMPTY_CHECKS, {"jobs": jobs}).rowcount
     connection.execute(_DELETE_UNCHECKED_DOMAINS, {"domains": domains})
     if ended := close_fetches(connection, jobs):
-        earlier = {"domains": list(attempts), "attempts": list(attempts.values())}
-        connection.execute(_RESTORE_LAST_ATTEMPTS, earlier)
+        parameters = {"domains": list(attempts), "attempts": list(attempts.values())}
+        connection.execute(_RESTORE_LAST_ATTEMPTS, parameters)
     return deleted + ended

@@ -1,4 +1,8 @@
-"""Jobs as operators see them, one by one or in pages."""
+"""Read-only queries on the job queue, for the operators' CLI and web console.
+
+`JobViews` returns one job by ID, or a filtered page of jobs. Leases and the other queue terms are
+defined in `ppcfetch.queue`.
+"""
 
 from dataclasses import dataclass, fields
 from datetime import datetime
@@ -19,42 +23,46 @@ _KIND_LABELS = {WALK: _("check"), PREVIEWS: _("words and pictures")}
 
 
 def describe_kind(kind: str) -> str:
-    """Return what people call a kind of job. JSON and logs keep the stored name."""
+    """Return the display label of a job kind. JSON and logs keep the stored name."""
     return _KIND_LABELS.get(kind, kind)
 
 
 @dataclass(frozen=True, slots=True)
 class JobView:
-    """What a job's row says. Times are None until something has happened."""
+    """A snapshot of a row in `jobs`. A timestamp is None until its event has happened."""
 
     id: int
     kind: str
     subject: str
+    """What the job is about, such as a domain."""
     pool: Pool
     state: JobState
     created_at: datetime
     due_at: datetime
     starts: int = 0
+    """Counts leases, to detect crashes. `attempts` counts the runs that reported an error."""
     attempts: int = 0
     pages: int = 0
     fence: int = 0
+    """The fencing token, with which writes under an older lease are rejected."""
     holder: str | None = None
-    """Who got the last lease, which began at taken_at and was renewed at beat_at."""
+    """The worker with the last lease, which began at `taken_at` and was renewed at `beat_at`."""
     taken_at: datetime | None = None
     beat_at: datetime | None = None
     progressed_at: datetime | None = None
-    """When the last page was saved."""
+    """When the last page of results was saved."""
     finished_at: datetime | None = None
     error: str | None = None
     discarded_at: datetime | None = None
     """When an operator discarded the dead job."""
     fetch_id: int | None = None
-    """The fetch that it belongs to, if it is a walk."""
+    """The check (update of a domain's ads) that the job performs, if any."""
     domain: str | None = None
-    """The domain that its task names, if any."""
+    """The domain in the job's task, if any."""
     needs_consent: bool = False
+    """Whether the job stopped at its limit of paid searches."""
     wait_reason: str | None = None
-    """The code of its error: see `WaitReason`."""
+    """The machine-readable code of `error`; see `WaitReason`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,14 +70,14 @@ class JobFilter:
     """Which jobs to list."""
 
     states: frozenset[JobState] = frozenset()
-    """Empty for all."""
+    """The states to include; empty means all."""
     pool: Pool | None = None
     domain: DomainName | None = None
     after: int | None = None
-    """The ID of the last job on the page before."""
+    """The ID of the last job on the previous page."""
     with_discarded: bool = True
     error: str | None = None
-    """A part of the error."""
+    """Only jobs whose error contains this text."""
     since: datetime | None = None
     """Only jobs that ended at or after this time."""
     only_undecided: bool = False
@@ -85,7 +93,7 @@ jobs.task ->> 'domain' AS domain
 """
 """The columns that `view_of` needs."""
 
-_CONDITIONS = {
+_FILTER_CONDITIONS = {
     "pool": "pool = :pool",
     "domain": """id IN (
         SELECT job_id FROM fetches WHERE domain = :domain
@@ -97,7 +105,7 @@ _CONDITIONS = {
     "error": "strpos(error, :error) > 0",
     "since": "finished_at >= :since",
 }
-"""What each value of a filter adds to the statement."""
+"""The SQL condition that each `JobFilter` field adds when it is set."""
 
 
 class JobViews:
@@ -108,7 +116,7 @@ class JobViews:
 
     def get(self, job_id: int) -> JobView:
         """Return one job. Raises: NotFound."""
-        statement = text(f"SELECT {VIEW_COLUMNS} FROM jobs WHERE id = :id")  # noqa: S608 -- our own names
+        statement = text(f"SELECT {VIEW_COLUMNS} FROM jobs WHERE id = :id")  # noqa: S608 -- constant SQL
         with translated(), self._engine.connect() as connection:
             row = connection.execute(statement, {"id": job_id}).one_or_none()
         if row is None:
@@ -116,7 +124,7 @@ class JobViews:
         return view_of(row)
 
     def newest(self, wanted: JobFilter, count: int | None = None) -> list[JobView]:
-        """Return the newest jobs that the filter selects, or all of them without a count."""
+        """Return the newest jobs that the filter selects, at most `count` if given."""
         values = {
             "pool": wanted.pool,
             "domain": wanted.domain and wanted.domain.name,
@@ -124,9 +132,9 @@ class JobViews:
             "error": wanted.error,
             "since": wanted.since,
         }
-        conditions = [sql for name, sql in _CONDITIONS.items() if values[name] is not None]
+        conditions = [sql for name, sql in _FILTER_CONDITIONS.items() if values[name] is not None]
         if wanted.states:
-            # Part of the text, so that partial indexes can be used.
+            # Inlined rather than bound, so that PostgreSQL can use partial indexes.
             states = ", ".join(f"'{state}'" for state in sorted(wanted.states))
             conditions.append(f"state IN ({states})")
         if not wanted.with_discarded:
@@ -134,16 +142,16 @@ class JobViews:
         if wanted.only_undecided:
             conditions.append("id IN (SELECT id FROM undecided_jobs)")
         statement = text(
-            f"SELECT {VIEW_COLUMNS} FROM jobs WHERE {' AND '.join(conditions) or 'true'}"  # noqa: S608 -- our own names
+            f"SELECT {VIEW_COLUMNS} FROM jobs WHERE {' AND '.join(conditions) or 'true'}"  # noqa: S608 -- constant SQL
             " ORDER BY id DESC LIMIT :count"
         )
-        given = {name: value for name, value in values.items() if value is not None}
+        parameters = {name: value for name, value in values.items() if value is not None}
         with translated(), self._engine.connect() as connection:
-            rows = connection.execute(statement, {**given, "count": count})
+            rows = connection.execute(statement, {**parameters, "count": count})
             return [view_of(row) for row in rows]
 
 
 def view_of(row: Row[Any]) -> JobView:
-    """Return the view of a row that has `VIEW_COLUMNS`."""
-    values = {each.name: getattr(row, each.name) for each in fields(JobView)}
+    """Build a `JobView` from a row selected with `VIEW_COLUMNS`."""
+    values = {field.name: getattr(row, field.name) for field in fields(JobView)}
     return JobView(**{**values, "pool": Pool(row.pool), "state": JobState(row.state)})

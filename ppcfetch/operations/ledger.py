@@ -1,4 +1,8 @@
-"""The ledger: every job that is due or running has exactly one message, in its own pool."""
+"""Reconcile jobs in PostgreSQL with messages in Redis, for `status --ledger` and an alarm.
+
+Every admitted job that is due or running must have exactly one message, in its own pool's stream.
+The two servers cannot be read atomically, so a difference counts only if it is seen twice.
+"""
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -13,7 +17,7 @@ from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Delivery
 from ppcfetch.queue.redis.stream import live_messages
 
-_DUE_OR_RUNNING = text("""
+_SELECT_RUNNABLE_JOBS = text("""
 SELECT id, pool FROM jobs
 WHERE state IN ('queued', 'running') AND admitted
     AND (state = 'running' OR due_at <= clock_timestamp())
@@ -21,7 +25,7 @@ ORDER BY id
 """)
 
 Books = tuple[Mapping[int, Pool], Sequence[Delivery]]
-"""Jobs that are due or running, and all live messages, at about the same moment."""
+"""A snapshot of both servers: the pool of each due or running job by ID, and all live messages."""
 
 
 class Kind(StrEnum):
@@ -44,39 +48,41 @@ class Difference:
 
 
 def read_books(engine: Engine, client: Redis) -> Books:
-    """Read both. Raises: DatabaseUnavailable, StreamUnavailable."""
+    """Read the jobs and their messages. Raises: DatabaseUnavailable, StreamUnavailable."""
     # Messages first: a job that ends in between then has a stray message, not a missing one.
-    messages = [one for pool in Pool for one in live_messages(client, Keys(), pool)]
+    messages = [message for pool in Pool for message in live_messages(client, Keys(), pool)]
     with translated(), engine.connect() as connection:
-        jobs = {row.id: Pool(row.pool) for row in connection.execute(_DUE_OR_RUNNING)}
+        jobs = {row.id: Pool(row.pool) for row in connection.execute(_SELECT_RUNNABLE_JOBS)}
     return jobs, messages
 
 
 def differences(read: Callable[[], Books]) -> list[Difference]:
-    """Return the differences that are there twice in a row; others were about to go."""
-    seen = set(_compare(*read()))
-    again = _compare(*read()) if seen else ()
-    return [one for one in again if one in seen]
+    """Return the differences present in two consecutive snapshots; others are transient."""
+    first_pass = set(_compare(*read()))
+    second_pass = _compare(*read()) if first_pass else ()
+    return [difference for difference in second_pass if difference in first_pass]
 
 
 class Ledger:
-    """Compares both again and again, with more time in between."""
+    """Finds differences that persist from one periodic call to the next."""
 
     def __init__(self, read: Callable[[], Books]) -> None:
-        """Keep what reads the books."""
+        """Use `read` to take each snapshot."""
         self._read = read
-        self._seen: frozenset[Difference] = frozenset()
+        self._last_seen: frozenset[Difference] = frozenset()
 
     def lasting(self) -> list[Difference]:
-        """Return the differences that were already there the last time."""
-        before, self._seen = self._seen, frozenset(_compare(*self._read()))
-        return sorted(self._seen & before, key=lambda one: (one.kind, one.job or 0))
+        """Take a snapshot, and return the differences that the previous call also saw."""
+        before, self._last_seen = self._last_seen, frozenset(_compare(*self._read()))
+        return sorted(self._last_seen & before, key=lambda diff: (diff.kind, diff.job or 0))
 
 
 def _compare(jobs: Mapping[int, Pool], messages: Sequence[Delivery]) -> Iterator[Difference]:
-    first = {one.job_id: one for one in reversed(messages) if one.job_id is not None}
+    first_by_job = {
+        message.job_id: message for message in reversed(messages) if message.job_id is not None
+    }
     for job, pool in jobs.items():
-        message = first.get(job)
+        message = first_by_job.get(job)
         if message is None:
             yield Difference(Kind.MISSING, pool, job)
         elif message.pool is not pool:
@@ -84,5 +90,5 @@ def _compare(jobs: Mapping[int, Pool], messages: Sequence[Delivery]) -> Iterator
     for message in messages:
         if message.job_id is None or message.job_id not in jobs:
             yield Difference(Kind.STRAY, message.pool, message.job_id, message.token.message_id)
-        elif message is not first[message.job_id]:
+        elif message is not first_by_job[message.job_id]:
             yield Difference(Kind.TWICE, message.pool, message.job_id, message.token.message_id)

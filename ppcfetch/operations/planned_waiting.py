@@ -1,4 +1,4 @@
-"""Whether a pool saves nothing because it is told to wait, which is no standstill."""
+"""Distinguish a deliberately throttled worker pool from a stuck one, for status and alarms."""
 
 from datetime import timedelta
 
@@ -10,11 +10,11 @@ from ppcfetch.operations.stream_inspector import RedisInspector
 from ppcfetch.pool import Pool
 
 RECENTLY = timedelta(seconds=30)
-"""Jobs that wait for the rate limit ask it far more often than this."""
+"""How recent a rate-limit wait must be to count. Waiting jobs poll far more often than this."""
 
 
 def waits_as_planned(engine: Engine, inspector: RedisInspector, pool: Pool) -> bool:
-    """Return whether the rate limit, a rest or a budget holds a pool's workers back."""
+    """Return whether the rate limit, a cooldown or a budget holds a pool's workers back."""
     with translated(), engine.connect() as connection:
         if (plan := read_plan(connection)) is None:
             return False

@@ -1,4 +1,7 @@
-"""Whether checks work at the moment, as anyone may read it."""
+"""Data for the public `/status` page, which shows whether checks are working.
+
+A check (a row in `fetches`) is one update of a domain's ads from Google's ad archive.
+"""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
@@ -13,9 +16,9 @@ from ppcfetch.operations.verification import Verification, last_verification
 from ppcfetch.pool import Pool
 
 MOST = 10_000
-"""Checks of the last day that are counted."""
+"""The cap on the counts of active checks, and of checks that ended in the last day."""
 
-_FACTS = text("""
+_SELECT_SUMMARY = text("""
 SELECT clock_timestamp() AS now,
     (SELECT count(*) FROM (
         SELECT FROM fetches WHERE state = 'active' LIMIT :most
@@ -28,7 +31,7 @@ SELECT clock_timestamp() AS now,
     ) AS has_alarm
 """)
 
-_ENDED = text("""
+_COUNT_ENDED_CHECKS = text("""
 SELECT state, count(*) AS checks FROM (
     SELECT state FROM fetches
     WHERE state <> 'active' AND finished_at > statement_timestamp() - interval '1 day'
@@ -36,30 +39,31 @@ SELECT state, count(*) AS checks FROM (
 ) ended GROUP BY state
 """)
 
-_PAUSES = text("""
+_SELECT_ACTIVE_PAUSES = text("""
 SELECT pool, coalesce(reason, '') AS reason FROM pauses WHERE ends_at IS NULL OR ends_at > now()
 """)
 
 
 @dataclass(frozen=True, slots=True)
 class PublicStatus:
-    """How checks are doing."""
+    """The health of the service, as shown to any visitor."""
 
     now: datetime
     active: int
-    """Checks that wait or run."""
+    """The number of queued or running checks."""
     last_done: datetime | None
     """When a domain was last read completely."""
     ended: Mapping[FetchState, int]
     """Checks that ended within the last day, by their result."""
     pauses: Sequence[str]
-    """Why checks are paused, as operators have said; empty if they are not."""
+    """The operators' reasons for pausing checks, or ppcfetch's own; empty if nothing is paused."""
     has_alarm: bool
     verification: Verification | None
-    """Whether the archive was last found to answer as expected; None if nobody has tried."""
+    """The last test of whether the archive behaves as expected; None if never tested."""
     pace: Pace = field(default_factory=Pace)
-    """Of checks that nobody is waiting for; they are the first to stop."""
+    """The request rate allowed for background checks, which are the first to be stopped."""
     look_ups_wait: bool = False
+    """Whether even the checks that a user is waiting for are delayed."""
     is_only_bulk_paused: bool = False
 
     @property
@@ -70,16 +74,17 @@ class PublicStatus:
 
 
 def read_status(connection: Connection) -> PublicStatus:
-    """Return how checks are doing."""
-    facts = connection.execute(_FACTS, {"most": MOST}).one()
+    """Read the current status from the database."""
+    facts = connection.execute(_SELECT_SUMMARY, {"most": MOST}).one()
     problem = read_origin(connection).problem
-    pauses = connection.execute(_PAUSES).all()
+    pauses = connection.execute(_SELECT_ACTIVE_PAUSES).all()
     return PublicStatus(
         now=facts.now,
         active=facts.active,
         last_done=facts.last_done,
         ended={
-            FetchState(row.state): row.checks for row in connection.execute(_ENDED, {"most": MOST})
+            FetchState(row.state): row.checks
+            for row in connection.execute(_COUNT_ENDED_CHECKS, {"most": MOST})
         },
         pauses=[problem] if problem else sorted({pause.reason for pause in pauses}),
         is_only_bulk_paused=not problem and [pause.pool for pause in pauses] == [Pool.BULK],

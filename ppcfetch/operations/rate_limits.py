@@ -1,4 +1,4 @@
-"""The workers' rate limits in words, each with the setting that changes it."""
+"""Describe a rate limit and name the setting that changes it, for operators' status output."""
 
 from ppcfetch.archive.pace import Lane, Plan
 
@@ -13,6 +13,6 @@ def describe_rate(plan: Plan, lane: Lane = Lane.SEARCHES) -> str:
         return f"{lane} are not limited ({setting})"
     if plan.is_billed and not lane.is_preview:
         setting = f"the provider's hourly limit, or {setting} if that is lower"
-    each = " for each egress" if len(plan.egresses) > 1 else ""
-    gap = f", one every {round(1 / rate, 1):g} s" if rate < 1 else ""
-    return f"{lane} are limited to {round(rate, 5):g} a second{each}{gap} ({setting})"
+    scope = " for each egress" if len(plan.egresses) > 1 else ""
+    interval = f", one every {round(1 / rate, 1):g} s" if rate < 1 else ""
+    return f"{lane} are limited to {round(rate, 5):g} a second{scope}{interval} ({setting})"

@@ -1,4 +1,4 @@
-"""Jobs that were taken over from a worker that died or fell silent."""
+"""Read recoveries (takeovers of a job from a dead or silent worker), for status and metrics."""
 
 from dataclasses import dataclass
 from datetime import datetime
@@ -7,11 +7,11 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.pool import Pool
 
-_LISTED = 10
+_MAX_LISTED = 10
 
-_TOTALS = text("SELECT pool, count(*) AS jobs FROM recoveries GROUP BY pool")
+_COUNT_BY_POOL = text("SELECT pool, count(*) AS jobs FROM recoveries GROUP BY pool")
 
-_LAST_DAY = text("""
+_SELECT_RECENT_RECOVERIES = text("""
 SELECT job_id, jobs.subject, last_holder, recovered_at, jobs.kind, total
 FROM (
     SELECT *, count(*) OVER () AS total FROM recoveries
@@ -25,11 +25,11 @@ ORDER BY recovered_at DESC
 
 @dataclass(frozen=True, slots=True)
 class Recovery:
-    """One takeover of a job."""
+    """One takeover of a job from the worker `last_holder`."""
 
     job: int
     subject: str | None
-    """None once the job has been deleted."""
+    """What the job is about, such as a domain; None once the job has been deleted."""
     last_holder: str
     recovered_at: datetime
     kind: str | None = None
@@ -38,11 +38,13 @@ class Recovery:
 
 def count_recoveries(connection: Connection) -> dict[Pool, int]:
     """Return how many jobs of each pool were ever taken over."""
-    counted = {row.pool: row.jobs for row in connection.execute(_TOTALS)}
-    return {pool: counted.get(pool, 0) for pool in Pool}
+    counts = {row.pool: row.jobs for row in connection.execute(_COUNT_BY_POOL)}
+    return {pool: counts.get(pool, 0) for pool in Pool}
 
 
 def read_recent_recoveries(connection: Connection) -> tuple[int, list[Recovery]]:
     """Return the number of takeovers in the last 24 hours, and the newest ten."""
-    rows = connection.execute(_LAST_DAY, {"pools": list(map(str, Pool)), "most": _LISTED}).all()
+    rows = connection.execute(
+        _SELECT_RECENT_RECOVERIES, {"pools": list(map(str, Pool)), "most": _MAX_LISTED}
+    ).all()
     return rows[0].total if rows else 0, [Recovery(*row[:-1]) for row in rows]

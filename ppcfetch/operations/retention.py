@@ -1,8 +1,10 @@
-"""How long records are kept, and deleting older ones in batches. Pictures have a place, not a time.
+"""Delete expired records in batches, as part of the workers' periodic maintenance.
 
-docs/operations.md lists the retention time of every table. The last fetch and the last complete one
-of a domain with ads stay for ever, because its page shows them. Ads may name a fetch that has been
-deleted: the numbers still tell older from newer, and `fetch_times` says when it ended.
+docs/operations.md lists each table's retention time. Pictures are limited by size instead of age.
+
+A check (a row in `fetches`) is one update of a domain's ads. A domain with ads always keeps its
+last check and its last complete check, because its page shows them. Ads may refer to a deleted
+check: IDs still give the order of checks, and `fetch_times` keeps the end time.
 """
 
 import time
@@ -24,16 +26,16 @@ class RetentionPolicy:
     """How long records are kept after their end."""
 
     fetches: timedelta
-    """Also of the audit, and of domains without any ads."""
+    """The retention time of checks, audit entries, and domains without any ads."""
     jobs: timedelta
     page_log: timedelta
     batch: int = 1000
-    """The most rows of one kind that are looked at or deleted at once."""
+    """The maximum number of rows that one batch examines or deletes."""
     picture_bytes: int = 2**30
-    """Disk space for pictures that are no evidence. Those of lists and watched domains go last."""
+    """The disk space for ad pictures, not counting those kept as evidence."""
 
 
-_PAGE_LOG = text("""
+_DELETE_PAGE_LOG = text("""
 DELETE FROM page_log WHERE (job_id, page) IN (
     SELECT job_id, page FROM page_log
     WHERE written_at < statement_timestamp() - CAST(:age AS interval)
@@ -41,14 +43,14 @@ DELETE FROM page_log WHERE (job_id, page) IN (
 )
 """)
 
-_SPENDING = text("""
+_DELETE_SPENDING = text("""
 DELETE FROM spending WHERE id IN (
     SELECT id FROM spending WHERE sent_at < statement_timestamp() - interval '100 days'
     ORDER BY sent_at LIMIT :count
 )
 """)
 
-_SESSIONS = text("""
+_DELETE_SESSIONS = text("""
 DELETE FROM sessions WHERE token_hash IN (
     SELECT token_hash FROM sessions
     WHERE expires_at <= statement_timestamp() - CAST(:age AS interval)
@@ -56,15 +58,14 @@ DELETE FROM sessions WHERE token_hash IN (
 )
 """)
 
-_PASSWORD_LINKS = text("""
+_DELETE_PASSWORD_LINKS = text("""
 DELETE FROM password_links WHERE token_hash IN (
     SELECT token_hash FROM password_links WHERE expires_at <= statement_timestamp() LIMIT :count
 )
 """)
 
-# Dead jobs stay as long as their fetch, if they have one, so that they can be retried. So does the
-# job of a check that can be continued.
-_JOBS = text("""
+# The job of a stopped check is kept while the check can be continued.
+_DELETE_FINISHED_JOBS = text("""
 WITH old AS (
     SELECT id FROM jobs WHERE id IN (
         SELECT id FROM jobs
@@ -79,7 +80,8 @@ WITH old AS (
 DELETE FROM jobs USING old WHERE jobs.id = old.id
 """)
 
-_DEAD_JOBS = text("""
+# A dead (permanently failed) job is kept as long as its check, if any, so that it can be retried.
+_DELETE_DEAD_JOBS = text("""
 DELETE FROM jobs WHERE state = 'dead' AND id IN (
     SELECT id FROM jobs
     WHERE state = 'dead' AND finished_at < statement_timestamp() - CAST(:age AS interval)
@@ -89,9 +91,11 @@ DELETE FROM jobs WHERE state = 'dead' AND id IN (
 )
 """)
 
-# A domain that people follow keeps one older complete fetch, to tell what was new in the next.
-# The checks that broke off since the last complete one tell how long the list has been short.
-_OLD_FETCHES = text(f"""
+# One row per check older than `:age`, after the cursor; `ripe` means that it may be deleted. A
+# followed domain keeps one old complete check, as the baseline for what was new in the next. Checks
+# that ended far short of the expected ads (`broke_off`) since the last complete check are kept too,
+# because they show how long the archive's listing has been short.
+_SELECT_OLD_FETCHES = text(f"""
 SELECT fetches.id, fetches.domain, fetches.finished_at,
     NOT (fetches.broke_off AND fetches.id > coalesce(domains.complete_fetch_id, 0))
     AND fetches.id IS DISTINCT FROM domains.complete_fetch_id AND EXISTS (
@@ -111,10 +115,11 @@ WHERE fetches.state <> 'active'
     AND fetches.finished_at < statement_timestamp() - CAST(:age AS interval)
     AND (fetches.finished_at, fetches.id) > (:at, :id)
 ORDER BY fetches.finished_at, fetches.id LIMIT :count
-""")  # noqa: S608 -- our own text
+""")  # noqa: S608 -- interpolates only constants
 
-# Jobs first, as everybody: a retry that was quicker has made its job active, and keeps both.
-_JOBS_OF_FETCHES = text("""
+# Jobs are locked before checks, as everywhere. If a concurrent retry has already reactivated a job,
+# both the job and its check are kept.
+_DELETE_JOBS_OF_FETCHES = text("""
 WITH old AS (
     SELECT id FROM jobs
     WHERE id IN (SELECT job_id FROM fetches WHERE id = ANY(CAST(:ids AS bigint[])))
@@ -125,14 +130,14 @@ WITH old AS (
 DELETE FROM jobs USING old WHERE jobs.id = old.id
 """)
 
-# Nobody can add a fetch to a locked domain.
+# The lock keeps new checks from being added to a domain that is about to be deleted.
 _LOCK_DOMAINS = text("""
 SELECT domain FROM domains WHERE domain = ANY(CAST(:domains AS text[])) AND ads = 0
 ORDER BY domain
 FOR UPDATE SKIP LOCKED
 """)
 
-_FETCHES = text("""
+_DELETE_FETCHES = text("""
 WITH deleted AS (
     DELETE FROM fetches WHERE id = ANY(CAST(:ids AS bigint[])) AND state <> 'active'
         AND NOT EXISTS (SELECT FROM jobs WHERE jobs.id = fetches.job_id)
@@ -144,24 +149,26 @@ WITH deleted AS (
 SELECT id FROM deleted
 """)
 
-_DOMAINS = text("""
+_DELETE_DOMAINS = text("""
 DELETE FROM domains WHERE domain = ANY(CAST(:domains AS text[]))
     AND NOT EXISTS (SELECT FROM fetches WHERE fetches.domain = domains.domain)
 """)
 
-# In the order of their numbers, which is also that of their times, so that no index is needed.
-_AUDIT = text("""
+# IDs are in time order, so scanning by ID needs no index on `at`.
+_DELETE_AUDIT_ENTRIES = text("""
 DELETE FROM audit WHERE id IN (
     SELECT id FROM (SELECT id, at FROM audit ORDER BY id LIMIT :count) oldest
     WHERE at < statement_timestamp() - CAST(:age AS interval)
 )
 """)
 
-# Pictures of the last hour go after all others: somebody may be looking at them, or their words are
-# not read yet. Those of a whole day could fill the space, and push out all of watched domains.
-# A hundredth more is freed, so that not every sweep has to sort all pictures.
-# Evidence does not count, since it could leave no room for any other picture.
-_PICTURES = text(f"""
+# Deletes pictures until they fit in `:bytes`, oldest first.
+# - Pictures of listed domains go later, and those of watched domains later still.
+# - Pictures of the last hour go last: they may be on screen, or await OCR. Protecting a whole day's
+#   pictures could fill the space and evict all those of watched domains.
+# - An extra 1% is freed, so that not every call has to sort all pictures.
+# - Evidence is exempt and not counted, since it could leave no space for other pictures.
+_EVICT_PICTURES = text(f"""
 WITH evidence AS MATERIALIZED ({KEPT_PICTURES}), ordinary AS NOT MATERIALIZED (
     SELECT * FROM pictures WHERE NOT EXISTS (SELECT FROM evidence WHERE picture = hash)
 ), used AS MATERIALIZED (
@@ -184,11 +191,11 @@ WITH evidence AS MATERIALIZED ({KEPT_PICTURES}), ordinary AS NOT MATERIALIZED (
 )
 DELETE FROM pictures USING used, oldest
 WHERE pictures.hash = oldest.hash AND (freed - bytes < excess OR freed <= excess + :bytes / 100)
-""")  # noqa: S608 -- our own names
+""")  # noqa: S608 -- interpolates only constants
 
-# A picture that showed a hidden name belongs to no ad any more, and must not wait until space runs
-# out. A new picture is stored a moment before its ad gets it.
-_HIDDEN_PICTURES = text("""
+# A picture that showed a hidden advertiser name is detached from its ads, and must go even if space
+# remains. The hour's delay protects new pictures, which are stored just before being attached.
+_DELETE_HIDDEN_PICTURES = text("""
 DELETE FROM pictures WHERE EXISTS (SELECT FROM hidden_names) AND hash IN (
     SELECT hash FROM pictures
     WHERE stored_at < now() - interval '1 hour'
@@ -199,8 +206,9 @@ DELETE FROM pictures WHERE EXISTS (SELECT FROM hidden_names) AND hash IN (
 )
 """)
 
-# Left by ads that have been seen again on a later day. Pages that are being saved come first.
-_EMPTY_DAYS = text("""
+# A day's counts drop to zero when its ads are seen again on a later day. Rows that a running check
+# has locked are skipped.
+_DELETE_EMPTY_DAYS = text("""
 DELETE FROM ad_days WHERE (domain, advertiser_id, day, format) IN (
     SELECT domain, advertiser_id, day, format FROM ad_days
     WHERE started = 0 AND ended = 0 ORDER BY domain LIMIT :count
@@ -208,105 +216,105 @@ DELETE FROM ad_days WHERE (domain, advertiser_id, day, format) IN (
 )
 """)
 
-_NEXT_ADVERTISERS = text("""
+_SELECT_NEXT_ADVERTISERS = text("""
 SELECT advertiser_id, NOT hidden AND NOT EXISTS (
     SELECT FROM domain_advertisers AS d WHERE d.advertiser_id = advertisers.advertiser_id
 ) AND NOT EXISTS (SELECT FROM domains WHERE domain = advertiser_id) AS unused
 FROM advertisers WHERE advertiser_id > :after ORDER BY advertiser_id LIMIT :count
 """)
 
-# Waits for pages that are being saved: one of them may just bring the first ad of an advertiser.
+# Waits for transactions that are saving ads, since one may add an advertiser's first ad.
 _LOCK_ADVERTISERS = text("LOCK TABLE advertisers IN SHARE ROW EXCLUSIVE MODE")
 
-_ADVERTISERS = text("""
+_DELETE_UNUSED_ADVERTISERS = text("""
 DELETE FROM advertisers
 WHERE advertiser_id = ANY(CAST(:ids AS text[])) AND NOT hidden AND NOT EXISTS (
     SELECT FROM domain_advertisers AS d WHERE d.advertiser_id = advertisers.advertiser_id
 ) AND NOT EXISTS (SELECT FROM domains WHERE domain = advertiser_id)
 """)
 
-_BEGINNING = (datetime.min.replace(tzinfo=UTC), 0)
+_START_CURSOR = (datetime.min.replace(tzinfo=UTC), 0)
 
 
 class Pruner:
-    """Deletes what is older than its retention time.
+    """Deletes records that are older than their retention time.
 
-    Fetches and advertisers are looked through batch by batch, each time after the last one, so that
-    a million that stay cost no more than a thousand.
+    Checks and advertisers are scanned with a cursor that persists between calls, so that a million
+    retained rows cost no more per call than a thousand.
     """
 
     def __init__(self, engine: Engine, keeping: RetentionPolicy, *, skip: int = 0) -> None:
         """After a call that finds nothing to delete, the next `skip` calls do nothing."""
         self._skip, self._skips_left = skip, 0
         self._engine = engine
-        self._keeping = keeping
-        self._after_fetch = _BEGINNING
-        self._after_advertiser = ""
+        self._policy = keeping
+        self._fetch_cursor = _START_CURSOR
+        self._advertiser_cursor = ""
 
     def prune(self, length: timedelta) -> int:
-        """Delete batches for this long, at least one of each kind; return how many rows.
+        """Delete batches for up to `length`, at least one per table; return the number of rows.
 
-        Rows that go with another one, such as the jobs of a fetch, are not counted.
+        Rows deleted along with another row, such as the jobs of a check, are not counted.
         """
         if self._skips_left:
             self._skips_left -= 1
             return 0
-        end = time.monotonic() + length.total_seconds()
-        keeping = self._keeping
-        kinds: list[Callable[[], int]] = [
-            partial(self._delete, _PAGE_LOG, age=keeping.page_log),
-            partial(self._delete, _JOBS, age=keeping.jobs),
-            partial(self._delete, _DEAD_JOBS, age=keeping.jobs),
+        deadline = time.monotonic() + length.total_seconds()
+        policy = self._policy
+        tasks: list[Callable[[], int]] = [
+            partial(self._delete, _DELETE_PAGE_LOG, age=policy.page_log),
+            partial(self._delete, _DELETE_FINISHED_JOBS, age=policy.jobs),
+            partial(self._delete, _DELETE_DEAD_JOBS, age=policy.jobs),
             self._prune_fetches,
-            partial(self._delete, _SESSIONS, age=timedelta(0)),
-            partial(self._delete, _PASSWORD_LINKS),
-            partial(self._delete, _AUDIT, age=keeping.fetches),
-            partial(self._delete, _SPENDING),
-            partial(self._delete, _HIDDEN_PICTURES),
-            partial(self._delete, _PICTURES, bytes=keeping.picture_bytes),
-            partial(self._delete, _EMPTY_DAYS),
+            partial(self._delete, _DELETE_SESSIONS, age=timedelta(0)),
+            partial(self._delete, _DELETE_PASSWORD_LINKS),
+            partial(self._delete, _DELETE_AUDIT_ENTRIES, age=policy.fetches),
+            partial(self._delete, _DELETE_SPENDING),
+            partial(self._delete, _DELETE_HIDDEN_PICTURES),
+            partial(self._delete, _EVICT_PICTURES, bytes=policy.picture_bytes),
+            partial(self._delete, _DELETE_EMPTY_DAYS),
             self._prune_advertisers,
-            partial(prune_suggestions, self._engine, keeping.batch),
+            partial(prune_suggestions, self._engine, policy.batch),
         ]
         total = 0
-        while kinds:
-            counts = [(kind, kind()) for kind in kinds]
+        while tasks:
+            counts = [(task, task()) for task in tasks]
             total += sum(count for _, count in counts)
-            # A batch without anything to delete is enough for this time.
-            kinds = [kind for kind, count in counts if count and time.monotonic() < end]
+            # Repeat only the tasks that deleted something.
+            tasks = [task for task, count in counts if count and time.monotonic() < deadline]
         self._skips_left = 0 if total else self._skip
         return total
 
-    def _delete(self, statement: TextClause, **values: object) -> int:
+    def _delete(self, statement: TextClause, **parameters: object) -> int:
         with translated(), self._engine.begin() as connection:
-            values["count"] = self._keeping.batch
-            return connection.execute(statement, values).rowcount
+            parameters["count"] = self._policy.batch
+            return connection.execute(statement, parameters).rowcount
 
     def _prune_fetches(self) -> int:
-        at, after = self._after_fetch
-        age, count = self._keeping.fetches, self._keeping.batch
+        after_time, after_id = self._fetch_cursor
+        age, count = self._policy.fetches, self._policy.batch
         with translated(), self._engine.begin() as connection:
-            values = {"age": age, "at": at, "id": after, "count": count}
-            rows = connection.execute(_OLD_FETCHES, values).all()
-            is_full = len(rows) == count
-            self._after_fetch = (rows[-1].finished_at, rows[-1].id) if is_full else _BEGINNING
-            ripe = [row for row in rows if row.ripe]
-            if not ripe:
+            parameters = {"age": age, "at": after_time, "id": after_id, "count": count}
+            rows = connection.execute(_SELECT_OLD_FETCHES, parameters).all()
+            has_more = len(rows) == count
+            self._fetch_cursor = (rows[-1].finished_at, rows[-1].id) if has_more else _START_CURSOR
+            expired = [row for row in rows if row.ripe]
+            if not expired:
                 return 0
-            ids, domains = {"ids": [row.id for row in ripe]}, {row.domain for row in ripe}
-            connection.execute(_JOBS_OF_FETCHES, ids)
+            ids, domains = {"ids": [row.id for row in expired]}, {row.domain for row in expired}
+            connection.execute(_DELETE_JOBS_OF_FETCHES, ids)
             locked = connection.scalars(_LOCK_DOMAINS, {"domains": sorted(domains)}).all()
-            deleted = len(connection.execute(_FETCHES, ids).all())
-            return deleted + connection.execute(_DOMAINS, {"domains": locked}).rowcount
+            deleted = len(connection.execute(_DELETE_FETCHES, ids).all())
+            return deleted + connection.execute(_DELETE_DOMAINS, {"domains": locked}).rowcount
 
     def _prune_advertisers(self) -> int:
-        values = {"after": self._after_advertiser, "count": self._keeping.batch}
+        parameters = {"after": self._advertiser_cursor, "count": self._policy.batch}
         with translated(), self._engine.begin() as connection:
-            rows = connection.execute(_NEXT_ADVERTISERS, values).all()
-            is_full = len(rows) == self._keeping.batch
-            self._after_advertiser = rows[-1].advertiser_id if is_full else ""
+            rows = connection.execute(_SELECT_NEXT_ADVERTISERS, parameters).all()
+            has_more = len(rows) == self._policy.batch
+            self._advertiser_cursor = rows[-1].advertiser_id if has_more else ""
             unused = [row.advertiser_id for row in rows if row.unused]
             if not unused:
                 return 0
             connection.execute(_LOCK_ADVERTISERS)
-            return connection.execute(_ADVERTISERS, {"ids": unused}).rowcount
+            return connection.execute(_DELETE_UNUSED_ADVERTISERS, {"ids": unused}).rowcount

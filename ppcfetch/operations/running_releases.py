@@ -1,8 +1,12 @@
-"""The releases of the running processes, as far as the database can see them.
+"""Find out which ppcfetch releases are running, for `doctor`, `db upgrade` and the alarms.
 
-Workers list themselves in a table. Each site and transcriber keeps a connection whose name has its
-release; a pooler may hide that connection, or show it for some minutes after the process has ended.
-Up to 0.9.0, workers name only their version, other processes nothing, and none stands aside.
+Workers register in a table. Each site and transcriber (OCR process) keeps a database connection
+whose `application_name` includes its release. A connection pooler may hide that connection, or keep
+showing it for some minutes after the process has ended.
+
+A process that is too old for the schema normally "stands aside": it suspends its own work. Releases
+up to 0.9.0 lack this guard. Their workers report only a version, and their other processes report
+no release at all.
 """
 
 import re
@@ -17,37 +21,39 @@ from ppcfetch.operations.servers.finding import Finding, good, warn
 
 SITE_CONNECTION = "ppcfetch alarms"
 TRANSCRIBER_CONNECTION = "ppcfetch transcribe"
-_KINDS = {SITE_CONNECTION: "site", TRANSCRIBER_CONNECTION: "transcriber"}
+_KIND_BY_CONNECTION = {SITE_CONNECTION: "site", TRANSCRIBER_CONNECTION: "transcriber"}
 _LAST_UNGUARDED = Release("0.9.0", "0068")
-"""The last release that does not ask whether it may use the schema."""
+"""The last release that does not check whether it is too old for the schema."""
 
-_OF_WORKER = re.compile(
+# Matches "<host and PID> release 1.0.0 schema 0070 <UUID>".
+_WORKER_PATTERN = re.compile(
     r"(?P<place>.+) release (?P<version>[^ -]+)(?:-.*?)?(?: schema (?P<revision>\d+))? \w+"
 )
-_OF_CONNECTION = re.compile(
+# Matches "ppcfetch alarms 1.0.0 schema 0070 <host>", or just "ppcfetch alarms".
+_CONNECTION_PATTERN = re.compile(
     r"(?P<name>ppcfetch \w+)(?: (?P<version>\S+) schema (?P<revision>\d+) ?(?P<host>.*))?"
 )
 
-_WORKERS = "SELECT consumer, process FROM workers WHERE expires_at > clock_timestamp()"
-_CONNECTIONS = f"""
+_WORKERS_SQL = "SELECT consumer, process FROM workers WHERE expires_at > clock_timestamp()"
+_CONNECTIONS_SQL = f"""
 SELECT DISTINCT application_name, host(client_addr) AS address FROM pg_stat_activity
 WHERE datname = current_database()
     AND application_name ~ '^({SITE_CONNECTION}|{TRANSCRIBER_CONNECTION})( |$)'
-"""  # noqa: S608 -- our own names
+"""  # noqa: S608 -- interpolates only constants
 
 MAY_HAVE_OTHER_RELEASE = f"""
 EXISTS (
     SELECT FROM (
-        SELECT process FROM ({_WORKERS}) alive
-        UNION ALL SELECT application_name FROM ({_CONNECTIONS}) connected
+        SELECT process FROM ({_WORKERS_SQL}) alive
+        UNION ALL SELECT application_name FROM ({_CONNECTIONS_SQL}) connected
     ) named
     WHERE process NOT LIKE '% {THIS_RELEASE.version}% schema {THIS_RELEASE.revision} %'
 ) OR EXISTS (
     SELECT FROM facts WHERE CASE WHEN name = 'oldest release'
         THEN CAST(value AS json) ->> 'revision' > '{THIS_RELEASE.revision}' END
 )
-"""  # noqa: S608 -- our own text
-"""A condition that is false while every process has this release, and may use the schema."""
+"""  # noqa: S608 -- interpolates only constants
+"""An SQL condition that is false while every process runs this release and may use the schema."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,11 +63,11 @@ class _RunningProcess:
     name: str
     version: str | None
     revision: str | None
-    """None up to 0.9.0."""
+    """The schema revision that the process was built for; None for releases up to 0.9.0."""
 
     @property
     def release(self) -> str:
-        """The release, as far as the process tells it."""
+        """A label for the release, as precise as the process's report allows."""
         if self.version and self.revision:
             return str(Release(self.version, self.revision))
         return self.version or f"{_LAST_UNGUARDED.version} or older"
@@ -89,9 +95,10 @@ class RunningReleases:
     @property
     def is_mixed(self) -> bool:
         """Whether the processes are known to be of more than one release."""
-        kinds = {process.revision is None for process in self.processes}
-        known = {process.release for process in self.processes if process.version}
-        return len(kinds) > 1 or len(known) > 1
+        # Even without a version, a process that reports no revision differs from one that does.
+        generations = {process.revision is None for process in self.processes}
+        releases = {process.release for process in self.processes if process.version}
+        return len(generations) > 1 or len(releases) > 1
 
     @property
     def is_urgent(self) -> bool:
@@ -102,10 +109,10 @@ class RunningReleases:
 
     @property
     def problem(self) -> str:
-        """A clause on mixed or outdated releases; empty if there are none."""
-        clauses = [f"releases are mixed: {_by_release(self.processes)}"] if self.is_mixed else []
+        """A description of the mixed or outdated releases; empty if there are none."""
+        clauses = [f"releases are mixed: {_summarise(self.processes)}"] if self.is_mixed else []
         if self.outdated:
-            too_old = _by_release(self.outdated)
+            too_old = _summarise(self.outdated)
             clauses.append(f"too old for the schema, which needs {self.oldest}: {too_old}")
         return "; ".join(clauses)
 
@@ -118,7 +125,7 @@ class RunningReleases:
 
     @property
     def finding(self) -> Finding:
-        """What `doctor` says."""
+        """The diagnosis that `ppcfetch doctor` prints."""
         if self.problem:
             return warn("releases", self.problem, self.advice)
         releases = sorted({process.release for process in self.processes})
@@ -127,54 +134,56 @@ class RunningReleases:
 
 def read_running_releases(connection: Connection) -> RunningReleases:
     """Return the processes that the database can see."""
-    processes = sorted({*_read_workers(connection), *_read_others(connection)}, key=repr)
+    processes = sorted(
+        {*_read_workers(connection), *_read_sites_and_transcribers(connection)}, key=repr
+    )
     return RunningReleases(processes, read_oldest_release(connection))
 
 
 def advice_after_upgrade(running: RunningReleases, before: str | None) -> Iterator[str]:
-    """Yield a sentence for each group of older processes. `before` is the schema that they had."""
+    """Yield advice on the older processes after a migration from schema revision `before`."""
     had_older_schema = before is not None and before < _LAST_UNGUARDED.revision
-    harmful, waiting, working = [], [], []
+    unsafe, suspended, working = [], [], []
     for process in running.processes:
         if process.revision is None and (had_older_schema or process in running.outdated):
-            harmful.append(process)
+            unsafe.append(process)
         elif process in running.outdated:
-            waiting.append(process)
+            suspended.append(process)
         elif (process.revision or _LAST_UNGUARDED.revision) < THIS_RELEASE.revision:
             working.append(process)
-    if harmful:
+    if unsafe:
         yield (
-            f"Stop these processes now: {_by_release(harmful)}. They are too old for this schema,"
+            f"Stop these processes now: {_summarise(unsafe)}. They are too old for this schema,"
             " and cannot stand aside by themselves. Then start the new release."
         )
-    if waiting:
+    if suspended:
         yield (
-            f"These processes are too old for this schema: {_by_release(waiting)}. Workers wait"
+            f"These processes are too old for this schema: {_summarise(suspended)}. Workers wait"
             " and sites answer 503 until you replace them."
         )
     if working:
         yield (
-            f"These processes keep working on this schema: {_by_release(working)}. Start the new"
+            f"These processes keep working on this schema: {_summarise(working)}. Start the new"
             " release, and then stop them."
         )
 
 
 def _read_workers(connection: Connection) -> Iterator[_RunningProcess]:
-    for consumer, process in connection.execute(text(_WORKERS)):
-        if said := _OF_WORKER.fullmatch(process):
-            name = f"worker {consumer} on {said['place']}"
-            yield _RunningProcess(name, said["version"], said["revision"])
+    for consumer, process in connection.execute(text(_WORKERS_SQL)):
+        if match := _WORKER_PATTERN.fullmatch(process):
+            name = f"worker {consumer} on {match['place']}"
+            yield _RunningProcess(name, match["version"], match["revision"])
 
 
-def _read_others(connection: Connection) -> Iterator[_RunningProcess]:
-    for application, address in connection.execute(text(_CONNECTIONS)):
-        if said := _OF_CONNECTION.fullmatch(application):
-            kind, place = _KINDS[said["name"]], said["host"] or address
-            name = f"{kind} on {place}" if place else kind
-            yield _RunningProcess(name, said["version"], said["revision"])
+def _read_sites_and_transcribers(connection: Connection) -> Iterator[_RunningProcess]:
+    for application, address in connection.execute(text(_CONNECTIONS_SQL)):
+        if match := _CONNECTION_PATTERN.fullmatch(application):
+            kind, host = _KIND_BY_CONNECTION[match["name"]], match["host"] or address
+            name = f"{kind} on {host}" if host else kind
+            yield _RunningProcess(name, match["version"], match["revision"])
 
 
-def _by_release(processes: Sequence[_RunningProcess]) -> str:
+def _summarise(processes: Sequence[_RunningProcess]) -> str:
     names = defaultdict(list)
     for process in processes:
         names[process.release].append(process.name)

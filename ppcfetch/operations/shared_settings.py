@@ -1,4 +1,7 @@
-"""Settings that site and workers must share, as each of them last started."""
+"""Detect settings on which the site and the workers must agree, but do not.
+
+Each process records its values at start-up, and `ppcfetch doctor` compares them.
+"""
 
 import json
 from collections.abc import Iterator, Mapping
@@ -8,38 +11,43 @@ from sqlalchemy import Engine, text
 from ppcfetch.infrastructure.database.engine import translated
 
 Values = Mapping[str, object]
-"""Settings by their names in the environment."""
+"""Setting values, keyed by environment variable."""
 
-_PREFIX = "settings of "
+_FACT_PREFIX = "settings of "
 _UNUSED_BY_COMMANDS = frozenset({"PPCFETCH_ASK_ABOVE_PAGES"})
-"""Its default follows the source, which a command beside a running site need not be told."""
+"""Not compared for CLI commands: the default depends on the source of ads, which a command need not
+have configured."""
 
-_NOTE = text("""
+_UPSERT_SETTINGS = text("""
 INSERT INTO facts (name, value) VALUES (:name, :values)
 ON CONFLICT (name) DO UPDATE SET value = excluded.value
 """)
 
-_READ = text("SELECT name, value FROM facts WHERE starts_with(name, :prefix) ORDER BY name")
+_SELECT_SETTINGS = text(
+    "SELECT name, value FROM facts WHERE starts_with(name, :prefix) ORDER BY name"
+)
 
 
 def note_settings(engine: Engine, who: str, values: Values) -> None:
-    """Keep what the site or a worker started with. Raises: DatabaseUnavailable."""
+    """Record the start-up settings of `who`, the site or a worker. Raises: DatabaseUnavailable."""
     with translated(), engine.begin() as connection:
-        connection.execute(_NOTE, {"name": f"{_PREFIX}{who}", "values": json.dumps(dict(values))})
+        connection.execute(
+            _UPSERT_SETTINGS, {"name": f"{_FACT_PREFIX}{who}", "values": json.dumps(dict(values))}
+        )
 
 
 def differing_settings(engine: Engine, ours: Values) -> Iterator[str]:
-    """Yield a clause for each setting of which processes have different values.
+    """Yield a description of each setting whose value differs between processes.
 
-    `ours` are those of this command. Raises: DatabaseUnavailable.
+    `ours` are the running command's settings. Raises: DatabaseUnavailable.
     """
     with translated(), engine.connect() as connection:
-        rows = connection.execute(_READ, {"prefix": _PREFIX}).all()
-    by_process = {row.name.removeprefix(_PREFIX): json.loads(row.value) for row in rows}
+        rows = connection.execute(_SELECT_SETTINGS, {"prefix": _FACT_PREFIX}).all()
+    by_process = {row.name.removeprefix(_FACT_PREFIX): json.loads(row.value) for row in rows}
     by_process["this command"] = {
         name: value for name, value in ours.items() if name not in _UNUSED_BY_COMMANDS
     }
     for name in ours:
-        values = {who: known[name] for who, known in by_process.items() if name in known}
+        values = {who: stored[name] for who, stored in by_process.items() if name in stored}
         if len(set(map(str, values.values()))) > 1:
             yield f"{name} is {', '.join(f'{value} for {who}' for who, value in values.items())}"

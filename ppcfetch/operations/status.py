@@ -1,4 +1,10 @@
-"""What `status` and `doctor` show: pools, egresses and fetches that may need attention."""
+"""Read the state of the job queue for `ppcfetch status`, `doctor`, the web console and metrics.
+
+A pool (interactive or bulk) is a job queue with its workers. A job waits in PostgreSQL until it is
+admitted, and then gets a message in the pool's Redis stream; see `ppcfetch.queue`. A check
+(`Fetch`) is one update of a domain's ads, which its job downloads page by page from Google's ad
+archive.
+"""
 
 from collections import Counter
 from collections.abc import Sequence
@@ -24,13 +30,16 @@ from ppcfetch.tracking.watches.watches import PostgresWatches
 MAX_FETCHES = 50
 RECENT = timedelta(days=7)
 MAX_COUNTED = 10_000
-"""How many jobs of a line are counted, so that looking costs the same however many wait."""
+"""The cap on counts of waiting or dead jobs, which keeps queries cheap however long the queue."""
 _MAX_ADMITTED = 100_000
-"""A pool's window cannot be larger."""
-_LOOKED_AT = 1000
-"""How many of the last pages and finished jobs are searched for the last saved page."""
+"""An upper bound on the number of jobs that a pool can have admitted."""
+_MAX_SCANNED = 1000
+"""How many recent pages and finished jobs are searched for a pool's last progress."""
 
-_POOLS = text(f"""
+# One row per pool, in the order of `:pools`. The columns are `PoolState`'s fields from `due` to
+# `longest_lease`, in order, and then `recovered`. The subquery `ready` summarises the admitted
+# jobs, and `line` the jobs that await admission.
+_SELECT_POOL_STATES = text(f"""
 SELECT ready.due, line.due AS waiting, ready.postponed + line.postponed AS not_yet_due,
     ready.running, (
         SELECT count(*) FROM (
@@ -41,11 +50,11 @@ SELECT ready.due, line.due AS waiting, ready.postponed + line.postponed AS not_y
     now() - greatest(ready.progressed, (
         SELECT max(progressed_at) FROM (
             SELECT pool, progressed_at FROM jobs WHERE state IN ('done', 'cancelled')
-            ORDER BY finished_at DESC, id DESC LIMIT {_LOOKED_AT}
+            ORDER BY finished_at DESC, id DESC LIMIT {_MAX_SCANNED}
         ) newest WHERE pool = one.pool
     ), (
         SELECT max(written_at) FROM (
-            SELECT holder, written_at FROM page_log ORDER BY written_at DESC LIMIT {_LOOKED_AT}
+            SELECT holder, written_at FROM page_log ORDER BY written_at DESC LIMIT {_MAX_SCANNED}
         ) newest WHERE holder LIKE one.pool || '.%'
     )) AS progressed,
     now() - ready.last_beat AS last_beat, now() - ready.first_beat AS first_beat,
@@ -87,29 +96,29 @@ CROSS JOIN LATERAL (
     ) next
 ) line
 ORDER BY place
-""")  # noqa: S608 -- our own names
+""")  # noqa: S608 -- interpolates only constants
 
-# Each half has its own index, so that fetches without problems cost nothing.
-_NOTABLE = text(f"""
+# Each half of the union has its own index, so that successful checks cost nothing.
+_SELECT_NOTABLE_FETCHES = text(f"""
 (SELECT {FETCH_COLUMNS} FROM fetches WHERE state = 'active' ORDER BY id DESC LIMIT :most)
 UNION ALL
 (SELECT {FETCH_COLUMNS} FROM fetches
 WHERE state <> 'active' AND finished_at > statement_timestamp() - CAST(:recent AS interval)
     AND EXISTS (SELECT FROM incomplete_checks WHERE id = fetches.id)
 ORDER BY finished_at DESC, id DESC LIMIT :most)
-""")  # noqa: S608 -- our own names
+""")  # noqa: S608 -- interpolates only constants
 
 
 @dataclass(frozen=True, slots=True)
 class PoolState:
-    """What job rows and stream say about a pool."""
+    """A pool's job counts and timings from PostgreSQL, and its workers and messages from Redis."""
 
     pool: Pool
     pause: Pause | None = None
     due: int = 0
-    """This and the next nine are the columns of `_POOLS`."""
+    """Admitted jobs that are due and wait for a worker."""
     waiting: int = 0
-    """Jobs that are due but wait for their turn, up to MAX_COUNTED."""
+    """Jobs that are due but not yet admitted, up to MAX_COUNTED."""
     not_yet_due: int = 0
     running: int = 0
     dead: int = 0
@@ -118,29 +127,31 @@ class PoolState:
     progressed: timedelta | None = None
     """How long ago the last page was saved, None if not recently."""
     last_beat: timedelta | None = None
-    """How long ago a worker renewed the lease of a running job."""
+    """The time since the latest heartbeat of any running job."""
     longest_silence: timedelta | None = None
-    """How long ago the running job was renewed that was renewed first."""
+    """The longest time that a running job has now gone without a heartbeat."""
     longest_lease: timedelta | None = None
     workers: int | None = None
-    """Living processes with a consumer name; None, like messages, while Redis is unavailable."""
+    """The number of live workers; None, like `processes` and `messages`, while Redis is down."""
     processes: tuple[str, ...] | None = None
-    """Host, process ID and release of each."""
+    """Host, process ID and release of each live worker."""
     messages: PoolCounts | None = None
     has_group: bool = True
+    """Whether the pool's stream has its consumer group."""
     is_paced: bool = False
-    """The rate limit, a rest or the daily budget holds its workers back."""
+    """Whether the rate limit, a cooldown or the daily budget is holding the workers back."""
     recovered: int = 0
     """Jobs taken over from a dead or silent worker in the last 24 hours."""
     has_dead_worker: bool = False
-    """A process has died so lately that its name is still taken."""
+    """Whether a worker died so recently that it is still registered in Redis."""
 
     @property
     def ledger_difference(self) -> int | None:
-        """How many messages are missing, negative if there are too many.
+        """The number of due and running jobs minus their messages; None while Redis is down.
 
-        Rows and stream change one after the other, so a small difference comes and goes while jobs
-        do. The next sweep corrects one that stays; one that outlives two sweeps is a fault.
+        Rows and messages are not updated atomically, so a busy pool shows small, transient
+        differences. The next sweep (maintenance round) corrects a lasting difference; one that
+        survives two sweeps is a fault.
         """
         if self.messages is None:
             return None
@@ -150,29 +161,31 @@ class PoolState:
 def pool_states(
     engine: Engine, inspector: RedisInspector, *, most: int = MAX_COUNTED
 ) -> list[PoolState]:
-    """Return the state of each pool, from at `most` so many dead jobs and jobs in line.
+    """Return the state of each pool, with the counts of dead and waiting jobs capped at `most`.
 
     Raises: DatabaseUnavailable.
     """
     pauses = PostgresPauses(engine)
     with translated(), engine.connect() as connection:
-        rows = connection.execute(_POOLS, {"pools": list(map(str, Pool)), "most": most}).all()
+        rows = connection.execute(
+            _SELECT_POOL_STATES, {"pools": list(map(str, Pool)), "most": most}
+        ).all()
     states = [
         replace(PoolState(pool, pauses.pause_of(pool), *row[:-1]), recovered=row.recovered)
         for pool, row in zip(Pool, rows, strict=True)
     ]
     with suppress(StreamUnavailable):
-        named = inspector.owners().items()
-        dead = dict(named & read_liveness(engine, inspector).dead) if named else {}
-        owners = {name: place for name, place in named if name not in dead}
-        workers = Counter(map(Keys.pool_of, owners))
+        registered = inspector.owners().items()
+        dead = dict(registered & read_liveness(engine, inspector).dead) if registered else {}
+        alive = {name: process for name, process in registered if name not in dead}
+        worker_counts = Counter(map(Keys.pool_of, alive))
         return [
             replace(
                 state,
-                workers=workers[state.pool],
+                workers=worker_counts[state.pool],
                 has_dead_worker=state.pool in map(Keys.pool_of, dead),
                 processes=tuple(
-                    place for name, place in owners.items() if Keys.pool_of(name) == state.pool
+                    process for name, process in alive.items() if Keys.pool_of(name) == state.pool
                 ),
                 messages=inspector.counts(state.pool),
                 has_group=inspector.has_group(state.pool),
@@ -186,9 +199,9 @@ def pool_states(
 def status_rows(
     engine: Engine, inspector: RedisInspector, *, schedule: timedelta | None
 ) -> list[dict[str, object]]:
-    """Return a row for each pool; what Redis knows is None while it is unavailable.
+    """Return a row of `ppcfetch status` per pool; values from Redis are None while it is down.
 
-    Watched domains are due when they are as old as the schedule; their fetches wait in bulk.
+    `schedule` is the check interval of watched domains, whose checks run in the bulk pool.
     """
     watched = PostgresWatches(engine, engine).facts(schedule)
     return [
@@ -219,7 +232,7 @@ def status_rows(
 
 
 def egress_rows(inspector: RedisInspector, names: Sequence[str]) -> list[dict[str, object]]:
-    """Return a row for each egress, with only its name while Redis is unavailable."""
+    """Return a row per egress (route to the archive), with only its name while Redis is down."""
     try:
         egresses = inspector.egresses(names)
     except StreamUnavailable:
@@ -227,25 +240,25 @@ def egress_rows(inspector: RedisInspector, names: Sequence[str]) -> list[dict[st
         return [{"egress": name, **unknown} for name in names]
     return [
         {
-            "egress": one.name,
-            "state": one.state,
-            "paused_seconds": _seconds(one.rest),
-            "rate_percent": round(one.rate * 100),
-            "why": one.why or None,
+            "egress": egress.name,
+            "state": egress.state,
+            "paused_seconds": _seconds(egress.rest),
+            "rate_percent": round(egress.rate * 100),
+            "why": egress.why or None,
         }
-        for one in egresses
+        for egress in egresses
     ]
 
 
 def notable_fetches(engine: Engine) -> list[Fetch]:
-    """Return the newest active fetches, then those that ended with problems in the last week.
+    """Return the newest active checks, then those that ended with problems in the last week.
 
     There are at most MAX_FETCHES of each. Raises: DatabaseUnavailable.
     """
     with translated(), engine.connect() as connection:
-        rows = connection.execute(_NOTABLE, {"most": MAX_FETCHES, "recent": RECENT})
+        rows = connection.execute(_SELECT_NOTABLE_FETCHES, {"most": MAX_FETCHES, "recent": RECENT})
         return [fetch_of(row) for row in rows]
 
 
-def _seconds(length: timedelta | None) -> float | None:
-    return None if length is None else round(length.total_seconds(), 1)
+def _seconds(duration: timedelta | None) -> float | None:
+    return None if duration is None else round(duration.total_seconds(), 1)

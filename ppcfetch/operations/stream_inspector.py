@@ -1,4 +1,10 @@
-"""What operators and `explain` see of the streams. Nothing here changes them."""
+"""Read-only queries on the job queue and rate limits in Redis, for status displays and alarms.
+
+Each worker pool has a stream with one message per runnable job. A worker reads it under a consumer
+name, such as `bulk.1`, which it reserves with an expiring key. A delivery is a message that a
+consumer has received but not acknowledged. An egress is a rate-limited route to Google's ad
+archive, such as a proxy.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -26,7 +32,7 @@ class PoolCounts:
 
     undelivered: int
     held: int
-    """Delivered and not settled."""
+    """Messages that were delivered but not yet acknowledged."""
     orphans: int = 0
     """Messages that were read and belong to no consumer: nobody will receive them."""
 
@@ -38,9 +44,9 @@ class MessageLocation:
     pool: Pool
     message_id: str
     consumer: str | None
-    """Who received it, None while it waits."""
+    """The consumer that holds the message; None if it is undelivered."""
     idle: timedelta
-    """Since it was delivered or renewed."""
+    """The time since the message was delivered or renewed by a heartbeat."""
     deliveries: int
 
 
@@ -51,11 +57,11 @@ class ConsumerView:
     pool: Pool
     name: str
     held: int = 0
-    """How many deliveries it holds."""
+    """How many deliveries the consumer holds."""
     idle: timedelta | None = None
-    """None if it has never asked for messages."""
+    """The consumer's idle time; None if it has never polled for messages."""
     owner: str | None = None
-    """Where that process runs, None if there is none."""
+    """The host, PID and release of the process; None if no process uses the name."""
 
 
 class RedisInspector:
@@ -64,13 +70,13 @@ class RedisInspector:
     def __init__(self, client: Redis, keys: Keys) -> None:
         self.signs_of_life = RedisSignsOfLife(client, keys)
         self._client = client
-        self._scripts = Scripts(client, STREAM)
-        self._rate_limit = Scripts(client, RATE_LIMIT)
+        self._stream_scripts = Scripts(client, STREAM)
+        self._rate_limit_scripts = Scripts(client, RATE_LIMIT)
         self._keys = keys
 
     def counts(self, pool: Pool) -> PoolCounts:
-        """Count what waits and what consumers hold at one moment."""
-        return PoolCounts(*self._scripts.run("counts", [self._keys.stream(pool)]))
+        """Count the pool's undelivered, held and orphaned messages atomically."""
+        return PoolCounts(*self._stream_scripts.run("counts", [self._keys.stream(pool)]))
 
     def overdue(self, pool: Pool, idle: timedelta) -> int:
         """Count deliveries that have been idle for this long, up to MAX_COUNTED."""
@@ -78,18 +84,18 @@ class RedisInspector:
 
     def overdue_messages(self, pool: Pool, idle: timedelta) -> set[str]:
         """Return the message IDs of the deliveries that `overdue` counts."""
-        found = _overdue_messages(self._client, self._keys.stream(pool), GROUP, idle)
-        return {message_id.decode() for message_id in found}
+        message_ids = _overdue_messages(self._client, self._keys.stream(pool), GROUP, idle)
+        return {message_id.decode() for message_id in message_ids}
 
     def counted(self, beginning: str) -> int:
-        """Return how often all processes have counted events whose names begin like this."""
+        """Sum the metric counters, over all processes, whose names start with `beginning`."""
         with translated():
             counts: Any = self._client.hgetall(self._keys.counts)
-        names = beginning.encode()
-        return sum(int(number) for name, number in counts.items() if name.startswith(names))
+        prefix = beginning.encode()
+        return sum(int(number) for name, number in counts.items() if name.startswith(prefix))
 
     def has_group(self, pool: Pool) -> bool:
-        """Return whether the pool's stream has its group."""
+        """Return whether the pool's stream has its consumer group."""
         with translated():
             try:
                 groups = command(self._client, "XINFO", "GROUPS", self._keys.stream(pool))
@@ -100,21 +106,21 @@ class RedisInspector:
         return any(GROUP.encode() in group for group in groups)
 
     def consumers(self) -> list[ConsumerView]:
-        """List all names by pool: those in the groups, and those that are only in use."""
+        """List the consumers by pool, including reserved names that have not joined a group."""
         owners = self.owners()
-        found = [
-            ConsumerView(pool, one.name, one.held, one.idle, owners.pop(one.name, None))
+        views = [
+            ConsumerView(pool, member.name, member.held, member.idle, owners.pop(member.name, None))
             for pool in Pool
-            for one in consumers_of(self._client, self._keys, pool)
+            for member in consumers_of(self._client, self._keys, pool)
         ]
         for name, owner in owners.items():
             pool = self._keys.pool_of(name)
             if pool is not None:
-                found.append(ConsumerView(pool, name, owner=owner))
-        return sorted(found, key=lambda one: (one.pool, one.name))
+                views.append(ConsumerView(pool, name, owner=owner))
+        return sorted(views, key=lambda view: (view.pool, view.name))
 
     def owners(self) -> dict[str, str]:
-        """Return every name in use and where its process runs."""
+        """Map each reserved consumer name to the host, PID and release of its process."""
         prefix = self._keys.consumer("")
         with translated():
             keys = list(self._client.scan_iter(match=f"{prefix}*", count=KEYS_A_STEP))
@@ -126,30 +132,30 @@ class RedisInspector:
         }
 
     def name_expiries(self, names: Sequence[str]) -> dict[str, timedelta]:
-        """Return how long each name in use stays taken. A heartbeat sets that to a whole lease."""
+        """Return the TTL of each reserved name. A heartbeat resets it to the job lease duration."""
         with translated(), self._client.pipeline(transaction=False) as pipeline:
             for name in names:
                 pipeline.pttl(self._keys.consumer(name))
-            left = zip(names, pipeline.execute(), strict=True)
-        return {name: timedelta(milliseconds=ms) for name, ms in left if ms >= 0}
+            ttls = zip(names, pipeline.execute(), strict=True)
+        return {name: timedelta(milliseconds=ms) for name, ms in ttls if ms >= 0}
 
     def egresses(self, names: Sequence[str]) -> list[EgressFacts]:
         """Return the state of each egress, in the order of the names."""
-        reply = self._rate_limit.run("look", [self._keys.pace(name) for name in names])
+        reply = self._rate_limit_scripts.run("look", [self._keys.pace(name) for name in names])
         return [
             EgressFacts(
                 name=name,
                 rest=timedelta(milliseconds=rest_ms),
                 trying=bool(trying),
-                rate=parts / 1_000_000,
+                rate=rate_ppm / 1_000_000,
                 why=why.decode(errors="replace"),
             )
-            for name, (rest_ms, trying, parts, why) in zip(names, reply, strict=True)
+            for name, (rest_ms, trying, rate_ppm, why) in zip(names, reply, strict=True)
         ]
 
     def resting(self, egresses: Sequence[str]) -> timedelta:
-        """Return how long no request may be sent through any of these, zero if it may."""
-        return min(one.rest for one in self.egresses(egresses))
+        """Return the shortest remaining cooldown among the egresses; zero if any is usable."""
+        return min(egress.rest for egress in self.egresses(egresses))
 
     def has_waited(self, pool: Pool, egresses: Sequence[str], *, within: timedelta) -> bool:
         """Return whether any rate limit has recently made a job of the pool wait."""
@@ -159,11 +165,13 @@ class RedisInspector:
                 for egress in egresses:
                     pipeline.hget(keys.pace(egress), f"waited_{pool}")
             (now, _), *waits = pipeline.execute()
-        return any(abs(now - float(at) / 1000) < within.total_seconds() for at in waits if at)
+        return any(
+            abs(now - float(at_ms) / 1000) < within.total_seconds() for at_ms in waits if at_ms
+        )
 
     def where(self, job_id: int) -> MessageLocation | None:
         """Return where the job's message is, None if it has none."""
-        reply = self._scripts.run("where", self._keys.live_and_streams, [job_id])
+        reply = self._stream_scripts.run("where", self._keys.live_and_streams, [job_id])
         if reply is None:
             return None
         message, owner, idle, deliveries = reply
@@ -189,7 +197,7 @@ def _overdue_messages(client: Redis, stream: str, group: str, idle: timedelta) -
                 stream, group, "-", "+", MAX_COUNTED, idle=milliseconds
             )
         except ResponseError as exc:
-            if any(words in str(exc) for words in ABSENT):
+            if any(marker in str(exc) for marker in ABSENT):
                 return set()
             raise
     return {row["message_id"] for row in rows}

@@ -1,7 +1,8 @@
-"""Tell suspect jobs that wait for their turn from deliveries that are stranded.
+"""Count abandoned deliveries (unacknowledged Redis messages), for alarms and metrics.
 
-A worker runs one suspect at a time, and does not renew the deliveries of the other suspects, so
-that a free worker can claim them. In Redis, those deliveries look abandoned.
+Suspect jobs, which may have crashed a worker, must be excluded. A worker runs only one suspect job
+at a time, and does not renew the others' deliveries, so that a free worker can take them over. In
+Redis those deliveries look abandoned, although they are only waiting for their turn.
 """
 
 from datetime import timedelta
@@ -12,10 +13,11 @@ from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.operations.stream_inspector import RedisInspector
 from ppcfetch.pool import Pool
 
-_LONGEST_TURN_LEASES = 1.5
+_MAX_TURN_LEASES = 1.5
 
-# Jobs that have ended count too: each may have had a turn before the jobs that still wait.
-_INTERRUPTED = text("""
+# One row per job that was taken over in the last hour, or whose lease has expired. Finished jobs
+# count too, since each may have had a turn before the jobs that still wait.
+_SELECT_INTERRUPTED_JOBS = text("""
 SELECT id, holder, state IN ('queued', 'running') AS is_active,
     recovered.id IS NOT NULL AND taken_at > now() - CAST(:turn AS interval) AS has_begun_turn
 FROM (
@@ -32,21 +34,24 @@ FROM (
 def count_stranded(
     engine: Engine, inspector: RedisInspector, pool: Pool, *, lease: timedelta, idle: timedelta
 ) -> int:
-    """Count the deliveries that have been idle for so long, except suspects that take turns.
+    """Count the deliveries not renewed for `idle`, except those of waiting suspect jobs.
 
-    A suspect takes turns if its worker lives and has lately begun a suspect's turn, until every
-    other suspect could have had a turn. Raises: DatabaseUnavailable, StreamUnavailable.
+    A suspect job counts as waiting if its worker is alive and has recently started a suspect job,
+    but only until every other suspect job could have had a turn.
+    Raises: DatabaseUnavailable, StreamUnavailable.
     """
     if not inspector.overdue(pool, idle):
         return 0
-    turn = lease * _LONGEST_TURN_LEASES
+    turn = lease * _MAX_TURN_LEASES
     with translated(), engine.connect() as connection:
-        jobs = connection.execute(_INTERRUPTED, {"pool": pool, "lease": lease, "turn": turn}).all()
-    giving_turns = {job.holder for job in jobs if job.has_begun_turn} & inspector.owners().keys()
+        jobs = connection.execute(
+            _SELECT_INTERRUPTED_JOBS, {"pool": pool, "lease": lease, "turn": turn}
+        ).all()
+    active_workers = {job.holder for job in jobs if job.has_begun_turn} & inspector.owners().keys()
     messages = [inspector.where(job.id) for job in jobs if job.is_active]
-    in_line = {
+    waiting_ids = {
         message.message_id
         for message in messages
-        if message and message.consumer in giving_turns and message.idle < turn * len(jobs)
+        if message and message.consumer in active_workers and message.idle < turn * len(jobs)
     }
-    return len(inspector.overdue_messages(pool, idle) - in_line)
+    return len(inspector.overdue_messages(pool, idle) - waiting_ids)

@@ -1,4 +1,8 @@
-"""The sweeper as operators see it: whose turn it is, and which chores fail."""
+"""Read which worker runs the sweep and which of its chores fail, for `doctor` and alarms.
+
+The sweep is a periodic maintenance round that one worker runs at a time; a chore is one of its
+tasks. See `ppcfetch.queue.sweep`.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -8,11 +12,11 @@ from sqlalchemy import Engine, text
 
 from ppcfetch.infrastructure.database.engine import translated
 
-_TURN = text("""
+_SELECT_SWEEPER = text("""
 SELECT holder, expires_at - clock_timestamp() AS remaining FROM turns WHERE name = 'sweeper'
 """)
 
-_FAILED_CHORES = text("SELECT chore, error, since FROM failed_chores ORDER BY since, chore")
+_SELECT_FAILED_CHORES = text("SELECT chore, error, since FROM failed_chores ORDER BY since, chore")
 
 
 CHORES = {
@@ -27,12 +31,12 @@ CHORES = {
     "messages": "queueing messages",
     "pruned": "deleting old records",
 }
-"""What the chores of a sweep are called, by their names in `SweepReport`."""
+"""The display label of each chore, keyed by its field name in `SweepReport`."""
 
 
 @dataclass(frozen=True, slots=True)
 class SweeperTurn:
-    """Whose turn it is to sweep."""
+    """A worker's expiring, exclusive right to run the sweep."""
 
     holder: str
     remaining: timedelta
@@ -40,20 +44,20 @@ class SweeperTurn:
 
     @property
     def is_current(self) -> bool:
-        """Whether somebody sweeps now."""
+        """Whether the holder still has the right to sweep."""
         return self.remaining > timedelta(0)
 
 
 @dataclass(frozen=True, slots=True)
 class FailedChore:
-    """A part of the sweep that failed the last time."""
+    """A chore that failed in the last sweep."""
 
     chore: str
     error: str
     since: datetime
 
     def __str__(self) -> str:
-        """Return a clause for people."""
+        """Describe the failure for operators."""
         since = f"{self.since:%Y-%m-%d %H:%M:%S} UTC"
         return f"{CHORES.get(self.chore, self.chore)} has failed since {since}: {self.error}"
 
@@ -61,12 +65,12 @@ class FailedChore:
 def sweeper_turn(engine: Engine) -> SweeperTurn | None:
     """Return whose turn it is to sweep, None if it was never taken. Raises: DatabaseUnavailable."""
     with translated(), engine.begin() as connection:
-        row = connection.execute(_TURN).one_or_none()
+        row = connection.execute(_SELECT_SWEEPER).one_or_none()
     return None if row is None else SweeperTurn(row.holder, row.remaining)
 
 
 def failed_chores(engine: Engine) -> Sequence[FailedChore]:
-    """Return the chores that failed in the last sweep, longest first."""
+    """Return the chores that failed in the last sweep, oldest failure first."""
     with translated(), engine.connect() as connection:
-        rows = connection.execute(_FAILED_CHORES).all()
+        rows = connection.execute(_SELECT_FAILED_CHORES).all()
     return [FailedChore(row.chore, row.error, row.since) for row in rows]

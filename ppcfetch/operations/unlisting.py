@@ -1,4 +1,4 @@
-"""An operator keeps a domain off the start page, the index and the sitemap."""
+"""Keep a domain off the start page, the domain index and the sitemap (`ppcfetch unlist`)."""
 
 from collections.abc import Sequence
 
@@ -10,7 +10,7 @@ from ppcfetch.infrastructure.database.engine import translated
 
 _UNLIST = text("INSERT INTO unlisted_domains (domain) VALUES (:domain) ON CONFLICT DO NOTHING")
 _RELIST = text("DELETE FROM unlisted_domains WHERE domain = :domain")
-_ALL_UNLISTED = text("SELECT domain FROM unlisted_domains ORDER BY domain")
+_SELECT_UNLISTED = text("SELECT domain FROM unlisted_domains ORDER BY domain")
 
 
 def set_unlisted(
@@ -26,4 +26,4 @@ def set_unlisted(
 
 def read_unlisted(connection: Connection) -> Sequence[DomainName]:
     """Return all unlisted domains, by name."""
-    return [DomainName(domain) for domain in connection.scalars(_ALL_UNLISTED)]
+    return [DomainName(domain) for domain in connection.scalars(_SELECT_UNLISTED)]

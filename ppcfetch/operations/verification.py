@@ -1,8 +1,11 @@
-"""The last result of verifying the archive's answers, and what is to be asked next.
+"""Store the result of the last archive verification, and decide when the next is due.
 
-Verification is rare, and never automatic with a provider: each request brings a block or the end of
-a plan nearer, and real checks show most changes by failing. The price is that a filter which the
-archive starts to ignore can go unnoticed for a week.
+A verification runs probes that test whether Google's ad archive still responds as we expect; see
+`ppcfetch.archive.verify`. Its result is kept in `facts`, a key-value table.
+
+Verification is rare, and never automatic with a paid provider: each request risks a block or uses
+up quota, and most changes make ordinary checks of domains fail anyway. The trade-off is that a
+search filter which the archive starts to ignore can go unnoticed for a week.
 """
 
 from collections.abc import Sequence
@@ -16,7 +19,7 @@ from sqlalchemy import Connection, Engine, text
 from ppcfetch.archive.verify import Check
 from ppcfetch.infrastructure.database.engine import translated
 
-_STORE = text("""
+_UPSERT_VERIFICATION = text("""
 INSERT INTO facts (name, value)
 VALUES ('verification', json_build_object(
     'at', clock_timestamp(), 'checks', CAST(:checks AS integer), 'held', CAST(:held AS integer),
@@ -25,16 +28,18 @@ VALUES ('verification', json_build_object(
 ON CONFLICT (name) DO UPDATE SET value = excluded.value
 """)
 
-_LAST = text("SELECT value FROM facts WHERE name = 'verification'")
+_SELECT_VERIFICATION = text("SELECT value FROM facts WHERE name = 'verification'")
 
-_NOTE_ANSWER = text("""
+_RECORD_GOOD_RESPONSE = text("""
 INSERT INTO facts (name, value) VALUES ('archive answered', CAST(clock_timestamp() AS text))
 ON CONFLICT (name) DO UPDATE SET value = excluded.value
 """)
 
-_FORGET = text("DELETE FROM facts WHERE name IN ('verification', 'archive answered')")
+_DELETE_VERIFICATION = text("DELETE FROM facts WHERE name IN ('verification', 'archive answered')")
 
-_ACTIVITY = text("""
+# When a test request last succeeded (`answered`), a check of a domain last ended (`checked`), and a
+# job last failed permanently (`died`).
+_SELECT_LATEST_ACTIVITY = text("""
 SELECT clock_timestamp() AS now,
     (SELECT CAST(value AS timestamptz) FROM facts WHERE name = 'archive answered') AS answered,
     (SELECT max(finished_at) FROM fetches WHERE state <> 'active') AS checked,
@@ -46,74 +51,78 @@ SELECT clock_timestamp() AS now,
 
 
 class Due(StrEnum):
-    """What is to be asked now, to notice a change of the archive."""
+    """The extent of the verification that is due."""
 
     FIRST_PAGE = "first page"
-    """All that one search shows. Some addresses are blocked after a handful."""
+    """Only the probes that one search can serve. Some IP addresses are blocked after a handful."""
     EVERYTHING = "everything"
     ONE_QUESTION = "one question"
-    """If its answer is not as expected, everything is asked."""
+    """One test request, followed by a full verification if its response is unexpected."""
 
 
 @dataclass(frozen=True, slots=True)
 class Verification:
-    """What the archive was last found to do as expected."""
+    """The summary of one verification run."""
 
     at: datetime
     checks: int
+    """The total number of probes."""
     held: int
-    """How many checks found what they expected; others may have been impossible."""
+    """How many probes passed. The others failed or could not be run."""
     broken: tuple[str, ...]
-    """The names of those that found something else."""
+    """The names of the probes that failed."""
 
     @property
     def lasts(self) -> timedelta:
-        """How long it is believed on a site that checks domains."""
+        """How long the result stays valid on a site that is in use."""
         if not self.held:
-            return timedelta(hours=1)  # Repeating it ends with the first search if that fails.
+            return timedelta(hours=1)  # A retry is cheap: it stops if its first search fails.
         return timedelta(days=1 if self.broken else 7)
 
 
 def store_verification(engine: Engine, checks: Sequence[Check]) -> None:
-    """Keep a result in place of the last one. Raises: DatabaseUnavailable."""
-    values = {
+    """Replace the stored result with a summary of these probes. Raises: DatabaseUnavailable."""
+    parameters = {
         "checks": len(checks),
-        "held": sum(check.holds is True for check in checks),
-        "broken": [check.name for check in checks if check.holds is False],
+        "held": sum(probe.holds is True for probe in checks),
+        "broken": [probe.name for probe in checks if probe.holds is False],
     }
     with translated(), engine.begin() as connection:
-        connection.execute(_STORE, values)
+        connection.execute(_UPSERT_VERIFICATION, parameters)
 
 
 def last_verification(connection: Connection) -> Verification | None:
     """Return the last result, or None before the first."""
-    value: str | None = connection.scalar(_LAST)
+    value: str | None = connection.scalar(_SELECT_VERIFICATION)
     return None if value is None else msgspec.json.decode(value, type=Verification)
 
 
 def forget_verification(connection: Connection) -> None:
-    """Delete the last result, which says nothing about another source."""
-    connection.execute(_FORGET)
+    """Delete the stored result, which no longer applies once the source of ads changes."""
+    connection.execute(_DELETE_VERIFICATION)
 
 
 def note_answer(engine: Engine) -> None:
-    """Note that the archive has just answered as expected. Raises: DatabaseUnavailable."""
+    """Record that the archive has just responded as expected. Raises: DatabaseUnavailable."""
     with translated(), engine.begin() as connection:
-        connection.execute(_NOTE_ANSWER)
+        connection.execute(_RECORD_GOOD_RESPONSE)
 
 
 def due_question(engine: Engine) -> Due | None:
-    """Return what to ask now. After its first start, an idle site asks nothing.
+    """Return the verification that is due, or None. An idle site verifies only on first start.
 
-    One that checks domains asks everything when the last result is old, and one question after a
-    job has died.
+    A full verification is due if the last result has expired and a domain was checked since.
+    Otherwise, one test request is due after a job has failed permanently.
     Raises: DatabaseUnavailable.
     """
     with translated(), engine.connect() as connection:
-        last, seen = last_verification(connection), connection.execute(_ACTIVITY).one()
+        last, activity = (
+            last_verification(connection),
+            connection.execute(_SELECT_LATEST_ACTIVITY).one(),
+        )
     if last is None:
         return Due.FIRST_PAGE
-    if seen.checked and seen.checked > last.at and seen.now - last.at > last.lasts:
+    if activity.checked and activity.checked > last.at and activity.now - last.at > last.lasts:
         return Due.EVERYTHING
-    has_died = seen.died and seen.died > max(last.at, seen.answered or last.at)
-    return Due.ONE_QUESTION if has_died else None
+    has_new_failure = activity.died and activity.died > max(last.at, activity.answered or last.at)
+    return Due.ONE_QUESTION if has_new_failure else None

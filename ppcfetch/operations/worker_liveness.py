@@ -1,8 +1,11 @@
-"""Which workers are dead, or cut off from the database, for every command and page that says so.
+"""Find the workers that are dead or cut off from the database, for all status displays.
 
-A worker with jobs is judged by the rule of recovery (`queue.liveness`). An idle one leaves no sign
-of life and reconnects only at its next poll, so it must also have missed a heartbeat. So must one
-that has been cut off from the database for so long that it has given up its jobs.
+A busy worker is dead if it has no database session and its sign of life, a short-lived Redis key,
+has expired. Job recovery uses the same rule (`queue.liveness`).
+
+An idle worker sets no such key and reconnects only at its next poll, so it counts as dead only if
+it has also missed a heartbeat. The same applies to a worker that has been cut off for so long that
+it has given up its jobs.
 """
 
 from dataclasses import dataclass
@@ -18,9 +21,12 @@ from ppcfetch.queue.liveness import find_dead
 from ppcfetch.queue.postgres.presence import key_of, read_sessions
 
 SILENT_AFTER_LEASES = 0.4
-"""Heartbeats, and the polls of an idle worker, are at most a third of a lease apart."""
+"""A heartbeat counts as missed after this fraction of a lease. Heartbeats, and an idle worker's
+polls, are at most a third of a lease apart."""
 
-_WITH_LOCKS = text("""
+# One row per worker whose sessions can be tracked by an advisory lock. `was_busy` means that it has
+# a running job, or lost one to another worker since it was last seen.
+_SELECT_TRACKED_WORKERS = text("""
 SELECT consumer, process, lease, process_key, server_started_at, seen_at,
     expires_at <= clock_timestamp() AS is_overdue,
     clock_timestamp() - greatest(expires_at, seen_at + lease) AS missing_for,
@@ -37,7 +43,7 @@ FROM workers WHERE server_started_at IS NOT NULL
 
 @dataclass(frozen=True, slots=True)
 class Liveness:
-    """The workers in trouble, each as its consumer name and the place of its process."""
+    """The unhealthy workers, each as (consumer name, its process's host, PID and release)."""
 
     dead: frozenset[tuple[str, str]] = frozenset()
     cut_off: frozenset[tuple[str, str]] = frozenset()
@@ -45,30 +51,30 @@ class Liveness:
 
 
 def read_liveness(engine: Engine, inspector: RedisInspector) -> Liveness:
-    """Ask both servers about all workers. Raises: DatabaseUnavailable, StreamUnavailable."""
-    absent = _without_session(engine)
-    if not absent:
+    """Return the dead and the cut-off workers. Raises: DatabaseUnavailable, StreamUnavailable."""
+    sessionless = _read_sessionless_workers(engine)
+    if not sessionless:
         return Liveness()
-    expiries = inspector.name_expiries([row.consumer for row in absent])
-    without_sign = find_dead([row.process_key for row in absent], inspector.signs_of_life)
+    name_ttls = inspector.name_expiries([row.consumer for row in sessionless])
+    expired_keys = find_dead([row.process_key for row in sessionless], inspector.signs_of_life)
     dead, cut_off = set(), set()
-    for row in absent:
-        is_silent, owes_sign = row.is_overdue, row.was_busy
-        if row.lease and row.consumer in expiries:
-            heartbeat_age = max(row.lease - expiries[row.consumer], timedelta(0))
+    for row in sessionless:
+        is_silent, is_sign_expected = row.is_overdue, row.was_busy
+        if row.lease and row.consumer in name_ttls:
+            heartbeat_age = max(row.lease - name_ttls[row.consumer], timedelta(0))
             is_silent = heartbeat_age > row.lease * SILENT_AFTER_LEASES
-            owes_sign = row.was_busy and heartbeat_age >= row.missing_for
+            is_sign_expected = row.was_busy and heartbeat_age >= row.missing_for
         worker = row.consumer, row.process.rpartition(" ")[0]
-        if row.process_key in without_sign and (owes_sign or is_silent):
+        if row.process_key in expired_keys and (is_sign_expected or is_silent):
             dead.add(worker)
         elif (row.was_busy or row.is_overdue) and not is_silent:
             cut_off.add(worker)
     return Liveness(frozenset(dead), frozenset(cut_off))
 
 
-def _without_session(engine: Engine) -> list[Any]:
+def _read_sessionless_workers(engine: Engine) -> list[Any]:
     with translated(), engine.connect() as connection:
-        rows = connection.execute(_WITH_LOCKS).all()
+        rows = connection.execute(_SELECT_TRACKED_WORKERS).all()
         with driver(connection) as raw:
             sessions = read_sessions(raw) if rows else None
     return [

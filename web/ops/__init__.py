@@ -1,9 +1,9 @@
-"""`/ops`: the operators' pages, which call the same functions as the commands.
+"""The operators' web console at `/ops`, which calls the same functions as the CLI.
 
-Start at `overview`.
+Start reading at `overview`.
 
-Every route here is for operators only, and is tested for that without a row in the tables of
-permissions and routes. A new one needs an address in tests/bench/used_site/addresses.py.
+Every route here is for operators only. The tests verify that automatically, without an entry in
+their permission and route tables. A new route needs a URL in tests/bench/used_site/addresses.py.
 """
 
 from flask import Blueprint

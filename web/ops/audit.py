@@ -1,4 +1,4 @@
-"""The audit log."""
+"""The audit log page of the operators' console."""
 
 from werkzeug.wrappers import Response
 

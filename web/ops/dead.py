@@ -1,4 +1,7 @@
-"""Dead jobs by error. A confirmation carries the jobs that it counted, and only those change."""
+"""Console pages on which operators retry or discard dead (permanently failed) jobs.
+
+The confirmation form carries the IDs of the jobs that it counted, and only those jobs are changed.
+"""
 
 from collections.abc import Sequence
 
@@ -18,12 +21,12 @@ from web.ops.requests import by_this_operator, commands, field, parse_id
 from web.ops.responses import PAGE_SIZE, done, page
 
 MAX_AT_ONCE = 1000
-"""Each job is a transaction, and a proxy does not wait for ever."""
+"""The maximum number of jobs per request. Each takes a transaction, and a proxy may time out."""
 
 
 @blueprint.get("/dead")
 def list_dead() -> Response:
-    """Show the largest groups."""
+    """Show dead jobs grouped by error, largest group first."""
     groups = commands().catalogue.read(read_dead_groups)
     return page(
         "dead",
@@ -43,22 +46,22 @@ def confirm_dead(action: str) -> Response:
     else:
         key = field("group")
         groups = [
-            one for one in commands().catalogue.read(read_dead_groups) if key in {"", one.key}
+            group for group in commands().catalogue.read(read_dead_groups) if key in {"", group.key}
         ]
         jobs, errors = (
-            sorted(job for one in groups for job in one.jobs),
-            [one.error for one in groups],
+            sorted(job for group in groups for job in group.jobs),
+            [group.error for group in groups],
         )
     if not jobs:
         return done("ops.list_dead", _("Those jobs no longer need a decision."))
-    chosen = jobs[-MAX_AT_ONCE:]
+    batch = jobs[-MAX_AT_ONCE:]
     return page(
         "confirm_dead",
         action=action,
-        jobs=chosen,
-        left=len(jobs) - len(chosen),
+        jobs=batch,
+        left=len(jobs) - len(batch),
         errors=errors,
-        price=commands().catalogue.read(describe_retry_price, chosen),
+        price=commands().catalogue.read(describe_retry_price, batch),
     )
 
 
@@ -67,15 +70,17 @@ def retry() -> Response:
     """Queue the confirmed jobs again."""
     services = commands()
     results = retry_dead(
-        _confirmed(),
+        _confirmed_job_ids(),
         by_this_operator(Action.RETRY),
         from_start="from_start" in request.form,
         dead_jobs=services.dead_jobs,
         letters=services.letters,
         publisher=services.publisher,
     )
-    changed = sum(not one.refused for one in results)
-    return _report(plural(changed, "{} job was queued.", "{} jobs were queued."), results)
+    changed = sum(not result.refused for result in results)
+    return _redirect_with_summary(
+        plural(changed, "{} job was queued.", "{} jobs were queued."), results
+    )
 
 
 @blueprint.post("/dead/discard")
@@ -85,22 +90,24 @@ def discard() -> Response:
     if not action.reason:
         raise NotAllowedNow(_("Please give a reason for the audit log."))
     results = discard_dead(
-        _confirmed(), action, dead_jobs=services.dead_jobs, letters=services.letters
+        _confirmed_job_ids(), action, dead_jobs=services.dead_jobs, letters=services.letters
     )
-    changed = sum(not one.refused for one in results)
-    return _report(plural(changed, "{} job was discarded.", "{} jobs were discarded."), results)
+    changed = sum(not result.refused for result in results)
+    return _redirect_with_summary(
+        plural(changed, "{} job was discarded.", "{} jobs were discarded."), results
+    )
 
 
-def _confirmed() -> list[int]:
+def _confirmed_job_ids() -> list[int]:
     jobs = request.form.get("jobs", "").split()
     if not 0 < len(jobs) <= MAX_AT_ONCE:
         raise NotAllowedNow(_("Choose from 1 to {} jobs.").format(number(MAX_AT_ONCE)))
     return list(map(parse_id, jobs))
 
 
-def _report(words: str, results: Sequence[Result]) -> Response:
-    if refused := [one for one in results if one.refused]:
+def _redirect_with_summary(summary: str, results: Sequence[Result]) -> Response:
+    if refused := [result for result in results if result.refused]:
         count = plural(len(refused), "{} was not changed.", "{} were not changed.")
         example = _("Job {}: {}.").format(refused[0].job, refused[0].refused)
-        words = f"{words} {count} {example}"
-    return done("ops.list_dead", words)
+        summary = f"{summary} {count} {example}"
+    return done("ops.list_dead", summary)

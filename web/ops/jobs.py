@@ -1,4 +1,4 @@
-"""Jobs, each with the explanation that `ppcfetch explain` gives."""
+"""Console pages that list, explain and cancel jobs. The text is that of `ppcfetch explain`."""
 
 from collections.abc import Mapping
 
@@ -25,17 +25,17 @@ def list_jobs() -> Response:
     """Show the newest jobs that the filters select."""
     filters = {name: field(name) for name in (*CHOICES, "domain", "error") if field(name)}
     try:
-        jobs, problem = commands().jobs.newest(_filter(filters), PAGE_SIZE + 1), None
+        jobs, problem = commands().jobs.newest(_parse_filter(filters), PAGE_SIZE + 1), None
     except (InvalidDomain, NotAllowedNow) as refusal:
         jobs, problem = [], str(refusal)
-    shown = [job.id for job in jobs[:PAGE_SIZE]]
+    job_ids = [job.id for job in jobs[:PAGE_SIZE]]
     return page(
         "jobs",
         problem,
-        explanations=console().explain_jobs(shown),
+        explanations=console().explain_jobs(job_ids),
         filters=filters,
         choices=CHOICES,
-        after=shown[-1] if len(jobs) > PAGE_SIZE else None,
+        after=job_ids[-1] if len(jobs) > PAGE_SIZE else None,
     )
 
 
@@ -43,8 +43,8 @@ def list_jobs() -> Response:
 def show_job(job: str) -> Response:
     """Show where a job is, why, and what operators have done to it."""
     job_id = parse_id(job)
-    found = console().explain_job(job_id)
-    return page("job", found=found, entries=commands().audit.about(job_target(job_id)))
+    explanation = console().explain_job(job_id)
+    return page("job", found=explanation, entries=commands().audit.about(job_target(job_id)))
 
 
 @blueprint.post("/jobs/<job>/cancel")
@@ -52,13 +52,13 @@ def cancel(job: str) -> Response:
     """Stop a job for everybody, and keep what it has saved."""
     job_id = commands().jobs.get(parse_id(job)).id
     refused = cancel_job(commands().writing, KINDS, job_id, by_this_operator(Action.CANCEL)).refused
-    words = _("You stopped this job. What it has saved is kept.")
+    message = _("You stopped this job. What it has saved is kept.")
     if refused:
-        words = _("This job was not changed: {}.").format(refused)
-    return done("ops.show_job", words, job=job_id)
+        message = _("This job was not changed: {}.").format(refused)
+    return done("ops.show_job", message, job=job_id)
 
 
-def _filter(filters: Mapping[str, str]) -> JobFilter:
+def _parse_filter(filters: Mapping[str, str]) -> JobFilter:
     for name, choices in CHOICES.items():
         if name in filters and filters[name] not in choices:
             raise NotAllowedNow(_("The {} must be one of: {}.").format(name, ", ".join(choices)))

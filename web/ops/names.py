@@ -1,4 +1,4 @@
-"""Hide the name of an advertiser, or show it again."""
+"""The console page on which operators hide an advertiser's name, or show it again."""
 
 import re
 
@@ -13,7 +13,7 @@ from web.ops import blueprint
 from web.ops.requests import by_this_operator, commands, field
 from web.ops.responses import PAGE_SIZE, done, page, sentence
 
-_ADVERTISER = re.compile(r"\bAR[0-9]+\b")
+_ADVERTISER_ID_PATTERN = re.compile(r"\bAR[0-9]+\b")
 
 
 @blueprint.get("/names")
@@ -33,17 +33,17 @@ def list_names(problem: str | None = None) -> Response:
 @blueprint.post("/names")
 def change_name() -> Response:
     """Hide or show the name of the advertiser whose ID or link was sent."""
-    found = _ADVERTISER.search(field("advertiser"))
-    if found is None:
+    match = _ADVERTISER_ID_PATTERN.search(field("advertiser"))
+    if match is None:
         return list_names(
             _("Enter an advertiser’s ID, which begins with AR, or a link to its page.")
         )
     hidden = "undo" not in request.form
     action = by_this_operator(Action.HIDE_NAME if hidden else Action.SHOW_NAME)
     try:
-        hide_name(commands().writing, found[0], action, hidden=hidden)
+        hide_name(commands().writing, match[0], action, hidden=hidden)
     except NotFound as refusal:
         return list_names(sentence(refusal))
-    shown = _("The name of {} will be shown after the next check of its ads.")
-    words = _("The name of {} is hidden.") if hidden else shown
-    return done("ops.list_names", words.format(found[0]))
+    undo_message = _("The name of {} will be shown after the next check of its ads.")
+    message = _("The name of {} is hidden.") if hidden else undo_message
+    return done("ops.list_names", message.format(match[0]))

@@ -1,4 +1,8 @@
-"""The first page: what is wrong, what to do, and how the pools are doing."""
+"""The start page of the operators' console: current problems, advice and the worker pools.
+
+`operations.console.overview` reads the data. This module turns its alarms (lasting problems),
+paused or stopped pools, delays and dead (permanently failed) jobs into one list of concerns.
+"""
 
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -34,9 +38,9 @@ PAGES_OF_ALARMS = {
     "crash_loop": (_("See the workers"), "ops.list_workers"),
     "jobs_die": (_("Review dead jobs"), "ops.list_dead"),
 }
-"""By the beginning of an alarm's name."""
-_EXPLAIN_WAITS = frozenset({"archive_away", "plan_low", "provider_refuses"})
-"""Alarms that already say why checks wait."""
+"""The link (label, endpoint) shown with an alarm, keyed by a prefix of the alarm's name."""
+_DELAY_ALARMS = frozenset({"archive_away", "plan_low", "provider_refuses"})
+"""Alarms that already explain why requests to the ad archive are delayed."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,44 +52,45 @@ class Concern:
     command: str = ""
     since: datetime | None = None
     link: tuple[str, str] | None = None
-    """Label and address."""
+    """The label and URL of a page with details."""
     resume: Pool | None = None
+    """The paused pool for which to show a Resume button."""
 
 
 @blueprint.get("")
 def show_overview() -> Response:
-    """Show what `status` knows."""
+    """Show the overview, the web equivalent of `ppcfetch status`."""
     overview = console().overview()
     return page(
         "overview",
         overview=overview,
-        concerns=list(_concerns(overview)),
+        concerns=list(_collect_concerns(overview)),
         backlog=describe(overview.backlog),
         entries=commands().catalogue.read(read_audit_log, RECENT_ACTIONS, without=SIGN_INS),
         spending=commands().catalogue.read(read_spending) if site().source.is_billed else None,
         most=MAX_COUNTED,
-        switched_off=list(_switched_off()),
+        switched_off=list(_disabled_features()),
     )
 
 
 @blueprint.post("/restore/dismiss")
 def _dismiss_restore() -> Response:
-    """Stop repeating the checklist of a restore."""
+    """Dismiss the checklist that is shown after a backup has been restored."""
     with translated(), commands().writing.begin() as connection:
         dismiss_restore_notice(connection, by_this_operator(Action.DISMISS_RESTORE).record)
     return done("ops.show_overview", _("The notice is dismissed."))
 
 
-def _switched_off() -> Iterator[tuple[str, str]]:
-    """Yield what users may expect but the settings rule out, and the setting to change."""
+def _disabled_features() -> Iterator[tuple[str, str]]:
+    """Yield (description, setting to change) for each disabled feature that users may expect."""
     if not site().sends_mail:
         yield _("E-mail is off: no notification or password link is mailed."), "PPCFETCH_MAIL_URL"
     if site().schedule_every is None:
         yield _("Watched domains are not checked automatically."), "PPCFETCH_SCHEDULE_HOURS"
 
 
-def _concerns(overview: Overview) -> Iterator[Concern]:
-    """Yield what stops work before what only delays it, and each cause once."""
+def _collect_concerns(overview: Overview) -> Iterator[Concern]:
+    """Yield outages before mere delays, omitting alarms that would repeat another concern."""
     alarms = {alarm.name: alarm for alarm in overview.alarms}
     if not overview.has_redis:
         alarms.pop("redis_away", None)
@@ -94,25 +99,31 @@ def _concerns(overview: Overview) -> Iterator[Concern]:
             _("Start it, or correct PPCFETCH_REDIS_URL. Jobs wait safely in the database."),
         )
     for pool in overview.pools:
-        if concern := _of_pool(pool):
+        if concern := _pool_concern(pool):
             alarms.pop(f"stuck_{pool.state.pool}", None)
             yield concern
-    yield from map(_of_alarm, alarms.values())
-    paces = (pool.pace for pool in overview.pools if not alarms.keys() & _EXPLAIN_WAITS)
-    yield from dict.fromkeys(_of_wait(pace) for pace in paces if pace.continues_at or pace.outage)
+    yield from map(_alarm_concern, alarms.values())
+    paces = (pool.pace for pool in overview.pools if not alarms.keys() & _DELAY_ALARMS)
+    # Both pools may report the same delay, so drop duplicates.
+    yield from dict.fromkeys(
+        _delay_concern(pace) for pace in paces if pace.continues_at or pace.outage
+    )
     if unsent := read_undelivered(commands().writing):
-        words = plural(len(unsent), "{} invitation has failed.", "{} invitations have failed.")
-        people = _("See the people"), url_for("ops.list_accounts")
-        yield Concern(words, sentence(unsent[0].error), link=people)
+        text = plural(len(unsent), "{} invitation has failed.", "{} invitations have failed.")
+        link = _("See the people"), url_for("ops.list_accounts")
+        yield Concern(text, sentence(unsent[0].error), link=link)
     dead = sum(pool.state.dead for pool in overview.pools)
     if dead and "jobs_die" not in alarms:
-        words = plural(dead, "{} dead job needs a decision.", "{} dead jobs need a decision.")
-        least = _("At least {}").format(words) if dead >= MAX_READ else words
-        yield Concern(least, link=_link("jobs_die"))
+        text = plural(dead, "{} dead job needs a decision.", "{} dead jobs need a decision.")
+        headline = _("At least {}").format(text) if dead >= MAX_READ else text
+        yield Concern(headline, link=_alarm_link("jobs_die"))
 
 
-def _of_wait(pace: Pace) -> Concern:
-    """Return why checks wait, before that is an alarm. About a plan, the advice is `doctor`'s."""
+def _delay_concern(pace: Pace) -> Concern:
+    """Explain why requests to the ad archive are delayed, before that becomes an alarm.
+
+    For a provider's search quota, the advice is the same as in `ppcfetch doctor`.
+    """
     if pace.quota and pace.hold:
         advice = finding_of_plan(pace.quota).advice
         return Concern(pace.sentence, _("What to do: {}.").format(advice))
@@ -123,7 +134,8 @@ def _of_wait(pace: Pace) -> Concern:
     return Concern(pace.sentence, _("There is nothing to do: work continues by itself."))
 
 
-def _of_pool(pool: PoolOverview) -> Concern | None:
+def _pool_concern(pool: PoolOverview) -> Concern | None:
+    """Return a concern if the pool is paused, or has no worker (normal in a restore drill)."""
     name, pause = pool.state.pool, pool.state.pause
     if pause:
         headline = _("The {} pool is paused.").format(name)
@@ -144,20 +156,20 @@ def _of_pool(pool: PoolOverview) -> Concern | None:
     return None
 
 
-def _of_alarm(alarm: Alarm) -> Concern:
-    """Split a message, whose last clause says what to do."""
-    cause, *rest = alarm.message.rsplit("; ", 1)
-    advice = "".join(rest)
+def _alarm_concern(alarm: Alarm) -> Concern:
+    """Build a concern from an alarm, whose message has the form "cause; advice"."""
+    cause, *last_clause = alarm.message.rsplit("; ", 1)
+    advice = "".join(last_clause)
     return Concern(
         sentence(cause),
         f"{advice}." if advice.startswith("ppcfetch ") else sentence(advice),
         since=alarm.since,
-        link=_link(alarm.name),
+        link=_alarm_link(alarm.name),
     )
 
 
-def _link(alarm: str) -> tuple[str, str] | None:
-    for beginning, (label, endpoint) in PAGES_OF_ALARMS.items():
-        if alarm.startswith(beginning):
+def _alarm_link(alarm_name: str) -> tuple[str, str] | None:
+    for prefix, (label, endpoint) in PAGES_OF_ALARMS.items():
+        if alarm_name.startswith(prefix):
             return label, url_for(endpoint)
     return None

@@ -1,4 +1,9 @@
-"""Invite, disable and promote people."""
+"""Console pages on which operators invite users, change their roles and disable their accounts.
+
+An operator may use this console; a colleague edits the team's domain lists. An account is "unused"
+until its invitation is accepted. A view's `problem` is the error from a rejected form, and `person`
+is a user ID from the URL.
+"""
 
 from contextlib import suppress
 
@@ -35,15 +40,17 @@ CHANGES = {
     Action.DISABLE_USER: _("{} is disabled and was signed out."),
     Action.ENABLE_USER: _("{} can sign in again."),
 }
+"""The confirmation message for each change to a user's role or status."""
 NEED_PASSWORD = frozenset(
     {Action.MAKE_OPERATOR, Action.MAKE_COLLEAGUE, Action.SET_PASSWORD, Action.RESET_SECOND_FACTOR}
 )
-"""With these, a stolen session could become a lasting way in."""
+"""Actions that require the operator's password, since they could turn a stolen session into
+permanent access."""
 
 
 @blueprint.get("/people")
 def list_accounts(problem: str | None = None) -> Response:
-    """Show the accounts by address, and the form that invites."""
+    """Show the user accounts, sorted by e-mail address, and the invitation form."""
     query = field("q")
     people = commands().catalogue.read(
         list_people, containing=query, after=field("after"), count=PAGE_SIZE + 1
@@ -71,8 +78,8 @@ def invite() -> Response:
     """
     action, colleague = by_this_operator(Action.ADD_USER), "colleague" in request.form
     try:
-        known = services().users.by_email(EmailAddress.parse(field("email")))
-        _require_invitable(known, as_colleague=colleague)
+        existing = services().users.by_email(EmailAddress.parse(field("email")))
+        _require_invitable(existing, as_colleague=colleague)
         user = create_account(
             commands().writing,
             field("email"),
@@ -83,22 +90,22 @@ def invite() -> Response:
         )
     except NotAllowedNow as refusal:
         return list_accounts(str(refusal))
-    return _hand_over_link(user.email)
+    return _send_or_show_link(user.email)
 
 
 @blueprint.get("/people/<person>")
 def show_account(person: str, problem: str | None = None) -> Response:
     """Show an account and what can be done with it."""
-    found = commands().catalogue.read(read_person, parse_id(person))
-    entries = commands().audit.about(user_target(found.id))
+    user = commands().catalogue.read(read_person, parse_id(person))
+    entries = commands().audit.about(user_target(user.id))
     return page(
         "person",
         problem,
-        person=found,
-        is_unused=_account(found.email).is_unused,
-        is_undelivered=_is_undelivered(found.id),
+        person=user,
+        is_unused=_require_account(user.email).is_unused,
+        is_undelivered=_has_failed_invitation(user.id),
         entries=entries,
-        sign_ins=commands().audit.about(user_target(found.id), count=10, sign_ins=True),
+        sign_ins=commands().audit.about(user_target(user.id), count=10, sign_ins=True),
         sends_mail=services().send_mail is not None,
     )
 
@@ -106,21 +113,21 @@ def show_account(person: str, problem: str | None = None) -> Response:
 @blueprint.post("/people/<person>")
 def change_account(person: str) -> Response:
     """Change the role or state of an account, or let its owner set a new password."""
-    found = commands().catalogue.read(read_person, parse_id(person))
+    user = commands().catalogue.read(read_person, parse_id(person))
     action = by_this_operator(Action(field("change")))
     if action.action in NEED_PASSWORD and not knows_password(require_user()):
         return show_account(person, INCORRECT)
     if action.action is Action.SET_PASSWORD:
-        commands().audit.note(action, user_target(found.id))
-        return _hand_over_link(found.email)
+        commands().audit.note(action, user_target(user.id))
+        return _send_or_show_link(user.email)
     if action.action is Action.RESET_SECOND_FACTOR:
-        reset_second_factor(commands().writing, EmailAddress(found.email), action)
-        sentence = _("{} has no second factor now, and was signed out.")
-        return done("ops.list_accounts", sentence.format(found.email))
+        reset_second_factor(commands().writing, EmailAddress(user.email), action)
+        message = _("{} has no second factor now, and was signed out.")
+        return done("ops.list_accounts", message.format(user.email))
     if action.action not in CHANGES:
         raise BadRequest
-    change_user(commands().writing, EmailAddress(found.email), action)
-    return done("ops.list_accounts", CHANGES[action.action].format(found.email))
+    change_user(commands().writing, EmailAddress(user.email), action)
+    return done("ops.list_accounts", CHANGES[action.action].format(user.email))
 
 
 @blueprint.post("/second-factor")
@@ -135,43 +142,46 @@ def require_second_factor() -> Response:
     return done("ops.list_accounts", _("Everybody now needs a second factor."))
 
 
-def _require_invitable(known: Account | None, *, as_colleague: bool) -> None:
-    """Raise NotAllowedNow, with the next step, unless the form may hand out a link."""
-    if known and known.is_disabled:
-        sentence = _("{} already has an account, which is disabled. Find it below to enable it.")
-        raise NotAllowedNow(sentence.format(known.user.email))
-    if known and not known.is_unused:
-        sentence = _("{} already has an account. Find it below to give it a password link.")
-        raise NotAllowedNow(sentence.format(known.user.email))
-    is_in_team = known is not None and (known.user.operator or known.user.colleague)
+def _require_invitable(existing: Account | None, *, as_colleague: bool) -> None:
+    """Raise NotAllowedNow if the account is disabled or in use, or a required password is wrong."""
+    if existing and existing.is_disabled:
+        message = _("{} already has an account, which is disabled. Find it below to enable it.")
+        raise NotAllowedNow(message.format(existing.user.email))
+    if existing and not existing.is_unused:
+        message = _("{} already has an account. Find it below to give it a password link.")
+        raise NotAllowedNow(message.format(existing.user.email))
+    is_in_team = existing is not None and (existing.user.operator or existing.user.colleague)
     if (as_colleague or is_in_team) and not knows_password(require_user()):
         raise NotAllowedNow(_("To invite a colleague, enter your own password correctly."))
 
 
-def _account(email: str) -> Account:
+def _require_account(email: str) -> Account:
     account = services().users.by_email(EmailAddress(email))
     if account is None:
         raise NotFound("the account was deleted")
     return account
 
 
-def _is_undelivered(user_id: int) -> bool:
-    return any(one.user_id == user_id for one in read_undelivered(commands().writing))
+def _has_failed_invitation(user_id: int) -> bool:
+    return any(failure.user_id == user_id for failure in read_undelivered(commands().writing))
 
 
-def _hand_over_link(email: str) -> Response:
-    """Mail an invitation or a password link. If no mail can go there, show it this once."""
-    account = _account(email)
+def _send_or_show_link(email: str) -> Response:
+    """E-mail an invitation or password link, or show it once if it cannot be mailed."""
+    account = _require_account(email)
     if account.is_unused:
         services().users.set_inviter(account.user.id, require_user().id)
     with suppress(NotAllowedNow):
-        if _is_undelivered(account.user.id):
+        if _has_failed_invitation(account.user.id):
+            # Mail has already failed: clear the stored error, and show the link below.
             note_invitation(commands().writing, account.user.id, None)
         elif queue_link(EmailAddress(email), is_invitation=account.is_unused):
-            note = _("A link is on its way to {}.").format(email)
+            message = _("A link is on its way to {}.").format(email)
             if account.is_unused:
-                note += " " + _("If the mail fails, this page lists the invitation as undelivered.")
-            return done("ops.list_accounts", note)
-    life = invitation_life(account)
-    link = f"{site().address}/password/{services().links.create(account.user.id, life=life)}"
-    return page("link", email=email, link=link, life=life)
+                message += " " + _(
+                    "If the mail fails, this page lists the invitation as undelivered."
+                )
+            return done("ops.list_accounts", message)
+    lifetime = invitation_life(account)
+    link = f"{site().address}/password/{services().links.create(account.user.id, life=lifetime)}"
+    return page("link", email=email, link=link, life=lifetime)

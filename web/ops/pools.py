@@ -1,4 +1,4 @@
-"""Pause and resume pools, and look at their workers."""
+"""Console pages on which operators pause and resume worker pools, and inspect workers."""
 
 from werkzeug.wrappers import Response
 
@@ -17,32 +17,34 @@ from web.ops.responses import done, page, sentence
 
 @blueprint.get("/pools/<pool>/pause")
 def confirm_pause(pool: str, problem: str | None = None) -> Response:
-    """Show what a pause would hold up."""
-    wanted, services = _pool(pool), commands()
+    """Ask for confirmation, showing how many jobs a pause would delay."""
+    selected, services = _parse_pool(pool), commands()
     [state] = [
-        one for one in pool_states(services.reading, services.inspector) if one.pool is wanted
+        status
+        for status in pool_states(services.reading, services.inspector)
+        if status.pool is selected
     ]
     return page("pause", problem, state=state, most=MAX_COUNTED)
 
 
 @blueprint.post("/pools/<pool>/pause")
 def pause(pool: str) -> Response:
-    """Pause a pool, for the length in the form if it has one."""
+    """Pause a pool for the duration given in the form, or else until it is resumed."""
     try:
         length = parse_pause_length(text) if (text := field("length")) else None
     except NotAllowedNow as refusal:
         return confirm_pause(pool, str(refusal))
-    changed = commands().pauses.pause(_pool(pool), by_this_operator(Action.PAUSE), length)
-    words = _("You paused the {} pool.") if changed else _("The {} pool was already paused.")
-    return done("ops.show_overview", words.format(pool))
+    changed = commands().pauses.pause(_parse_pool(pool), by_this_operator(Action.PAUSE), length)
+    message = _("You paused the {} pool.") if changed else _("The {} pool was already paused.")
+    return done("ops.show_overview", message.format(pool))
 
 
 @blueprint.post("/pools/<pool>/resume")
 def resume(pool: str) -> Response:
     """Resume a pool."""
-    changed = commands().pauses.resume(_pool(pool), by_this_operator(Action.RESUME))
-    words = _("You resumed the {} pool.") if changed else _("The {} pool was not paused.")
-    return done("ops.show_overview", words.format(pool))
+    changed = commands().pauses.resume(_parse_pool(pool), by_this_operator(Action.RESUME))
+    message = _("You resumed the {} pool.") if changed else _("The {} pool was not paused.")
+    return done("ops.show_overview", message.format(pool))
 
 
 @blueprint.get("/workers")
@@ -62,7 +64,7 @@ def remove_worker() -> Response:
     return done("ops.list_workers", _("{} was removed.").format(name))
 
 
-def _pool(name: str) -> Pool:
+def _parse_pool(name: str) -> Pool:
     try:
         return Pool(name)
     except ValueError:

@@ -1,4 +1,4 @@
-"""Who is asking, what they sent, and the services that answer."""
+"""Request helpers for the operators' console: services, form fields and the acting operator."""
 
 import re
 
@@ -12,43 +12,43 @@ from ppcfetch.words import _, plain
 from web.http.visitor import require_user, services
 
 MAX_TEXT_LENGTH = 300
-_ID = re.compile("[0-9]{1,18}")
+_ID_PATTERN = re.compile("[0-9]{1,18}")
 
 
 def console() -> Console:
     """Return the console's services. Raises: NotFound if the site was built without them."""
-    found = services().console
-    if found is None:
+    console_services = services().console
+    if console_services is None:
         raise NotFound("this site has no console")
-    return found
+    return console_services
 
 
 def commands() -> CommandServices:
-    """Return the services that the commands use."""
+    """Return the services that the console shares with the CLI."""
     return console().commands
 
 
 def field(name: str) -> str:
     """Return a field of the form or query as one line. Raises: NotAllowedNow if it is too long."""
-    sent = request.values.get(name, "")
-    if len(sent) > MAX_TEXT_LENGTH:
-        words = _("“{}” may have at most {} characters.")
-        raise NotAllowedNow(words.format(name, MAX_TEXT_LENGTH))
-    return plain(" ".join(sent.split()), MAX_TEXT_LENGTH)
+    value = request.values.get(name, "")
+    if len(value) > MAX_TEXT_LENGTH:
+        message = _("“{}” may have at most {} characters.")
+        raise NotAllowedNow(message.format(name, MAX_TEXT_LENGTH))
+    return plain(" ".join(value.split()), MAX_TEXT_LENGTH)
 
 
 def parse_id(text: str) -> int:
-    """Return the ID of a row. Raises: NotFound if no row can have it."""
-    if not _ID.fullmatch(text):
+    """Parse a database ID. Raises: NotFound if the text is not a valid ID."""
+    if not _ID_PATTERN.fullmatch(text):
         raise NotFound("that is not an ID")
     return int(text)
 
 
 def after_id() -> int | None:
-    """Return the ID that ended the previous page, None on the first page."""
+    """Return the pagination cursor (the previous page's last ID), or None on the first page."""
     return parse_id(text) if (text := field("after")) else None
 
 
 def by_this_operator(action: Action) -> OperatorAction:
-    """Return an action of the signed-in operator, with the reason in the form."""
+    """Build the audit record of an action by the signed-in operator, with the form's reason."""
     return OperatorAction(require_user().email, action, field("reason") or None)

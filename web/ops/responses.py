@@ -1,4 +1,4 @@
-"""Pages of the console, and where its forms lead."""
+"""Response helpers for the operators' console: pages, redirects and error text."""
 
 from http import HTTPStatus
 from typing import Any
@@ -15,21 +15,21 @@ MAX_DIAGNOSTIC_LENGTH = 1000
 
 
 def page(name: str, problem: str | None = None, **values: object) -> Response:
-    """Render a page, or only its live part for an update. `problem` says what was refused."""
+    """Render a page, or only its live part for htmx. `problem` is a rejected form's error."""
     layout = "ops/update.html" if "HX-Request" in request.headers else "ops/layout.html"
     body = render_template(f"ops/{name}.html", layout=layout, problem=problem, **values)
     return make_response(body, HTTPStatus.UNPROCESSABLE_ENTITY if problem else HTTPStatus.OK)
 
 
 def done(endpoint: str, result: str, **values: Any) -> Response:
-    """Lead to a page that says what a form has done."""
+    """Redirect to `endpoint` after a form submission, with `result` as a flash message."""
     response = redirect(url_for(endpoint, **values), HTTPStatus.SEE_OTHER)
     leave_note(response, Note(result))
     return response
 
 
 def diagnostic(text: str | None) -> str:
-    """Return an error or explanation on one line, without the passwords of addresses in it."""
+    """Return an error or explanation on one line, with passwords removed from any URLs."""
     return plain(without_passwords(" ".join((text or "").split())), MAX_DIAGNOSTIC_LENGTH)
 
 

@@ -1,9 +1,12 @@
-"""Alarms: problems that last.
+"""Alarms: lasting problems that are reported to operators, such as workers that keep crashing.
 
-To add a cause, write a function that returns a problem or None in its subject's module, and list it
-in `causes`. It runs after every sweep, so keep it cheap, and give it a column in
-`operations.idleness`. Document it in docs/operations.md, and provoke it on real servers in
-tests/contract/operations.
+Each alarm has a name, such as `crash_loop`, and a cause: a function that returns the current
+problem, or None. Causes run after every sweep (a worker's periodic maintenance round), so they must
+be cheap.
+
+To add an alarm, write its cause in the matching submodule, register it in `causes`, and give it a
+column in `operations.idleness`. Document it in docs/operations.md, and trigger it on real servers
+in tests/contract/operations.
 """
 
 from collections.abc import Sequence
@@ -49,7 +52,7 @@ from ppcfetch.pool import Pool
 __all__ = ["Alarm", "Alarms", "Cause", "Problem", "causes"]
 
 
-def causes(  # noqa: PLR0913 - all but two are named
+def causes(  # noqa: PLR0913 - all but two are keyword-only
     engine: Engine,
     redis: Redis,
     *,
@@ -61,38 +64,41 @@ def causes(  # noqa: PLR0913 - all but two are named
     every: timedelta | None = None,
     https_address: str | None = None,
 ) -> dict[str, Cause]:
-    """Return all causes by the names of their alarms.
+    """Return the function that detects each alarm's problem, keyed by alarm name.
 
-    `folder` is that of an embedded database; no other server tells how much room it has left.
-    `every` is the rhythm of watches.
+    `lease` is the duration of a job lease, and `egresses` names the routes to the ad archive.
+    `folder` is the embedded database's directory; an external server's free space is unknown.
+    `every` is the check interval of watched domains.
     """
     inspector = RedisInspector(redis, Keys())
-    found: dict[str, Cause] = {}
+    by_name: dict[str, Cause] = {}
     for pool in Pool:
-        found[f"pending_{pool}"] = partial(pending_deliveries, engine, redis, pool, lease)
-        found[f"stuck_{pool}"] = partial(stuck_pool, engine, inspector, pool, lease)
-    found["ledger_differs"] = partial(
+        by_name[f"pending_{pool}"] = partial(pending_deliveries, engine, redis, pool, lease)
+        by_name[f"stuck_{pool}"] = partial(stuck_pool, engine, inspector, pool, lease)
+    by_name["ledger_differs"] = partial(
         differing_ledger, engine, Ledger(partial(read_books, engine, redis)), lease
     )
-    found["sweep_fails"] = partial(failing_chores, engine)
-    found["crash_loop"] = partial(crash_loop, engine, lease)
-    found["jobs_die"] = partial(dying_jobs, engine)
-    found["mail_fails"] = partial(failing_mail, engine)
-    found["backup_fails"] = partial(failing_backup, engine, backup_overdue, lease)
-    found["redis_away"] = partial(refusing_redis, redis)
-    found["disk_full"] = partial(full_disk, engine, folder)
-    found["evidence_large"] = hourly_while_well(
+    by_name["sweep_fails"] = partial(failing_chores, engine)
+    by_name["crash_loop"] = partial(crash_loop, engine, lease)
+    by_name["jobs_die"] = partial(dying_jobs, engine)
+    by_name["mail_fails"] = partial(failing_mail, engine)
+    by_name["backup_fails"] = partial(failing_backup, engine, backup_overdue, lease)
+    by_name["redis_away"] = partial(refusing_redis, redis)
+    by_name["disk_full"] = partial(full_disk, engine, folder)
+    by_name["evidence_large"] = hourly_while_well(
         partial(large_evidence, engine, pictures_mb),
         partial(is_problem_stored, engine, "evidence_large"),
     )
-    found["archive_away"] = partial(silent_archive, engine, inspector, egresses)
-    found["plan_low"] = partial(provider_problem, engine, runs_out)
-    found["provider_refuses"] = partial(provider_problem, engine, has_no_account, lease)
-    found["archive_changed"] = partial(changed_archive, engine)
-    found["wrong_source"] = partial(wrong_source, engine, lease)
-    found[MIXED_RELEASES] = partial(release_problem, engine, lambda running: running.is_mixed)
-    found["outdated_release"] = partial(release_problem, engine, lambda running: running.is_urgent)
-    found["watches_stopped"] = partial(stopped_watches, engine, every)
+    by_name["archive_away"] = partial(silent_archive, engine, inspector, egresses)
+    by_name["plan_low"] = partial(provider_problem, engine, runs_out)
+    by_name["provider_refuses"] = partial(provider_problem, engine, has_no_account, lease)
+    by_name["archive_changed"] = partial(changed_archive, engine)
+    by_name["wrong_source"] = partial(wrong_source, engine, lease)
+    by_name[MIXED_RELEASES] = partial(release_problem, engine, lambda running: running.is_mixed)
+    by_name["outdated_release"] = partial(
+        release_problem, engine, lambda running: running.is_urgent
+    )
+    by_name["watches_stopped"] = partial(stopped_watches, engine, every)
     certificate = SiteCertificate(https_address) if https_address else None
-    found["certificate_expires"] = partial(expiring_certificate, engine, certificate, lease)
-    return found
+    by_name["certificate_expires"] = partial(expiring_certificate, engine, certificate, lease)
+    return by_name

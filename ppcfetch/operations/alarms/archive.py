@@ -1,4 +1,7 @@
-"""Causes of alarms about the archive and a provider's plan."""
+"""Detect problems with Google's ad archive, or with the paid provider through which we read it.
+
+`alarms.causes` registers these detectors. Each returns the current problem, or None.
+"""
 
 from collections.abc import Callable, Sequence
 from dataclasses import replace
@@ -17,37 +20,40 @@ from ppcfetch.operations.stream_inspector import RedisInspector
 from ppcfetch.operations.verification import last_verification
 from ppcfetch.pool import Pool
 
-_HAS_WORK = text("SELECT EXISTS (SELECT FROM jobs WHERE state IN ('queued', 'running'))")
+_HAS_ACTIVE_JOBS = text("SELECT EXISTS (SELECT FROM jobs WHERE state IN ('queued', 'running'))")
 
 
 def silent_archive(
     engine: Engine, inspector: RedisInspector, egresses: Sequence[str]
 ) -> Problem | None:
-    """Report that the archive blocks requests or does not answer."""
+    """Report that the archive blocks us, or that every egress (route to it) is failing."""
     with translated(), engine.connect() as connection:
-        for lane, what in ((Lane.SEARCHES, "the archive"), (Lane.PICTURES, "previews")):
+        for lane, noun in ((Lane.SEARCHES, "the archive"), (Lane.PICTURES, "previews")):
             pace = read_pace(connection, lane, Pool.INTERACTIVE)
             if pace.block and pace.continues_at:
                 advice = Advice.PREVIEWS_BLOCKED if lane.is_preview else Advice.BLOCKED
                 return Problem(
-                    f"{what} cannot be read, because we are blocked: {pace.block}; nothing is lost,"
+                    f"{noun} cannot be read, because we are blocked: {pace.block}; nothing is lost,"
                     f" and the next try is at {pace.continues_at:%Y-%m-%d %H:%M} UTC; {advice}"
                 )
-    found = inspector.egresses(egresses)
-    if any(one.state not in {"resting", "on trial"} for one in found):
+    statuses = inspector.egresses(egresses)
+    if any(egress.state not in {"resting", "on trial"} for egress in statuses):
         return None
     with translated(), engine.connect() as connection:
-        if not connection.scalar(_HAS_WORK):
-            return None  # Nobody has tried again.
-    what_helps = advice_for(found[0].why) or Advice.UNAVAILABLE
+        if not connection.scalar(_HAS_ACTIVE_JOBS):
+            return None  # Without jobs nothing has retried, so the failure may be stale.
+    remedy = advice_for(statuses[0].why) or Advice.UNAVAILABLE
     return Problem(
-        f"the archive cannot be read: {found[0].why}; checks wait until it answers,"
-        f" and ppcfetch status --egresses says more; {what_helps}"
+        f"the archive cannot be read: {statuses[0].why}; checks wait until it answers,"
+        f" and ppcfetch status --egresses says more; {remedy}"
     )
 
 
 def wrong_source(engine: Engine, patience: timedelta) -> Problem | None:
-    """Report workers whose source does not fit the database, at once: waiting does not help."""
+    """Report workers whose source of ads conflicts with the database, say emulated versus real.
+
+    Waiting does not help, so the problem is backdated by `patience`, the alarms' grace period.
+    """
     with translated(), engine.begin() as connection:
         origin = read_origin(connection)
     return Problem(origin.warning, lasted=patience) if origin.problem and not origin.drill else None
@@ -56,18 +62,21 @@ def wrong_source(engine: Engine, patience: timedelta) -> Problem | None:
 def provider_problem(
     engine: Engine, applies: Callable[[Quota], bool], patience: timedelta = timedelta(0)
 ) -> Problem | None:
-    """Return a refused key as having lasted long enough: it does not pass by itself."""
+    """Report the state of the provider's search quota, if the predicate `applies` is true for it.
+
+    A rejected API key will not fix itself, so it is backdated by the grace period, `patience`.
+    """
     with translated(), engine.connect() as connection:
         quota = read_quota(connection)
     if quota is None or not applies(quota):
         return None
-    finding = finding_of_plan(replace(quota, refused_until=None))
+    diagnosis = finding_of_plan(replace(quota, refused_until=None))
     lasted = patience if quota.hold() is Hold.KEY else timedelta(0)
-    return Problem(f"{finding.found}; {finding.advice}", lasted)
+    return Problem(f"{diagnosis.found}; {diagnosis.advice}", lasted)
 
 
 def runs_out(quota: Quota) -> bool:
-    """Return whether a working plan has few searches left."""
+    """Return whether the provider account works but has few searches left."""
     return quota.is_low and not has_no_account(quota)
 
 
@@ -77,12 +86,12 @@ def has_no_account(quota: Quota) -> bool:
 
 
 def changed_archive(engine: Engine) -> Problem | None:
-    """Report the checks that the last verification of the archive failed."""
+    """Report the probes that failed when the archive's behaviour was last verified."""
     with translated(), engine.connect() as connection:
-        last = last_verification(connection)
-    if last is None or not last.broken:
+        verification = last_verification(connection)
+    if verification is None or not verification.broken:
         return None
     return Problem(
-        f"the archive does not answer as expected: {', '.join(last.broken)};"
+        f"the archive does not answer as expected: {', '.join(verification.broken)};"
         " ppcfetch archive verify says what that breaks"
     )

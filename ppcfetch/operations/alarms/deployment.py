@@ -1,4 +1,4 @@
-"""Causes of alarms about running releases and the site's certificate."""
+"""Detect an expiring TLS certificate and mixed or outdated releases, for `alarms.causes`."""
 
 from collections.abc import Callable
 from datetime import timedelta
@@ -15,13 +15,16 @@ from ppcfetch.operations.running_releases import RunningReleases, read_running_r
 def expiring_certificate(
     engine: Engine, certificate: SiteCertificate | None, patience: timedelta
 ) -> Problem | None:
-    """Return the problem as having lasted long enough: renewals have been failing for days."""
+    """Report that the site's certificate expires soon, except during a drill (restore rehearsal).
+
+    Renewal has been failing for days, so the problem is backdated by the grace period, `patience`.
+    """
     message = certificate.problem() if certificate and not is_drill(engine) else None
     return Problem(message, lasted=patience) if message else None
 
 
 def release_problem(engine: Engine, applies: Callable[[RunningReleases], bool]) -> Problem | None:
-    """Report the running releases, if `applies` finds fault with them."""
+    """Report a problem with the running releases, if the predicate `applies` is true for them."""
     with translated(), engine.connect() as connection:
         running = read_running_releases(connection)
     return Problem(f"{running.problem}; {running.advice}") if applies(running) else None

@@ -1,7 +1,13 @@
-"""When a problem becomes an alarm. The beginning and the end of each are logged and posted once.
+"""Turn lasting problems into alarms, and notify operators once when each alarm begins and ends.
 
-The table `alarms` remembers what was said, so that neither a restart nor another process repeats
-it.
+A worker calls `Alarms.watch` after each sweep (its periodic maintenance round); the site does so if
+no worker sweeps. State lives in the `alarms` table, so that neither a restart nor another process
+repeats a notification. A row goes through these stages:
+
+1. A problem is first detected (`since`).
+2. The problem outlasts the grace period and becomes an alarm (`began_at`).
+3. Operators are notified by webhook or e-mail (`posted_at`).
+4. The problem disappears (`ended_at`). Operators are notified again, and the row is deleted.
 """
 
 from collections.abc import Callable, Collection, Mapping
@@ -26,26 +32,27 @@ from ppcfetch.queue.lease import Holder
 from ppcfetch.queue.postgres.sweep import take_turn
 
 POSTING_TURN = 2 * (POST_DEADLINE + MAIL_DEADLINE)
-"""How long news waits for a process that has died while posting."""
+"""When the posting lock expires, so that another process can take over if its holder dies."""
 MIXED_RELEASES = "mixed_releases"
-"""The one problem that is normal for a while, and becomes an alarm only after a day."""
+"""The only alarm with a grace period of a day, since mixed releases are normal during a deploy."""
 
-_CURRENT = text("""
+_SELECT_ACTIVE_ALARMS = text("""
 SELECT name, message, since FROM alarms WHERE began_at IS NOT NULL AND ended_at IS NULL
 ORDER BY began_at, name
 """)
 
-_IS_STORED = text("SELECT EXISTS (SELECT FROM alarms WHERE name = :name)")
+_IS_PROBLEM_STORED = text("SELECT EXISTS (SELECT FROM alarms WHERE name = :name)")
 
-# Problems that passed before they were an alarm, and alarms that are back before their end was
-# posted: those begin again.
-_FORGET = text("""
+# Deletes problems that disappeared within the grace period, and alarms that recurred before their
+# end was posted, which start afresh. `:present` names the problems just detected, and `:unknown`
+# the causes that could not be evaluated.
+_DELETE_STALE_PROBLEMS = text("""
 DELETE FROM alarms
 WHERE (began_at IS NULL AND name <> ALL(CAST(:present AS text[]) || CAST(:unknown AS text[])))
     OR (ended_at IS NOT NULL AND name = ANY(CAST(:present AS text[])))
 """)
 
-_SEE = text("""
+_UPSERT_PROBLEMS = text("""
 INSERT INTO alarms (name, message, since)
 SELECT name, message, clock_timestamp() - lasted
 FROM unnest(
@@ -54,31 +61,33 @@ FROM unnest(
 ON CONFLICT (name) DO UPDATE SET message = excluded.message
 """)
 
-_BEGIN = text(f"""
+_BEGIN_ALARMS = text(f"""
 UPDATE alarms SET began_at = clock_timestamp()
 WHERE began_at IS NULL AND since <= clock_timestamp()
     - CASE name WHEN '{MIXED_RELEASES}' THEN interval '1 day' ELSE CAST(:patience AS interval) END
 RETURNING name, message, since
-""")  # noqa: S608 -- our own name
+""")  # noqa: S608 -- interpolates only a constant
 
-_END = text("""
+_END_ALARMS = text("""
 UPDATE alarms SET ended_at = clock_timestamp()
 WHERE began_at IS NOT NULL AND ended_at IS NULL
     AND name <> ALL(CAST(:present AS text[]) || CAST(:unknown AS text[]))
 RETURNING name, message, since
 """)
 
-# An alarm whose end comes before its beginning could be posted is no news any more.
-_FORGET_UNKNOWN = text("DELETE FROM alarms WHERE ended_at IS NOT NULL AND posted_at IS NULL")
+# An alarm that ended before its beginning could be posted is no longer worth a notification.
+_DELETE_UNANNOUNCED_ALARMS = text(
+    "DELETE FROM alarms WHERE ended_at IS NOT NULL AND posted_at IS NULL"
+)
 
-_NEWS = text("""
+_SELECT_PENDING_NOTIFICATIONS = text("""
 SELECT name, message, since, ended_at FROM alarms
 WHERE began_at IS NOT NULL AND (posted_at IS NULL OR ended_at IS NOT NULL)
 ORDER BY began_at, name
 """)
 
-_BEGINNING_POSTED = text("UPDATE alarms SET posted_at = clock_timestamp() WHERE name = :name")
-_END_POSTED = text("DELETE FROM alarms WHERE name = :name")
+_MARK_POSTED = text("UPDATE alarms SET posted_at = clock_timestamp() WHERE name = :name")
+_DELETE_ALARM = text("DELETE FROM alarms WHERE name = :name")
 
 
 @dataclass(frozen=True, slots=True)
@@ -88,23 +97,23 @@ class Alarm:
     name: str
     message: str
     since: datetime | None = None
-    """When it was first seen; None if no worker is there to remember it."""
+    """When the problem began; None if it was detected on demand because no worker sweeps."""
 
     def __str__(self) -> str:
-        """Return a sentence for people."""
+        """Return the message, with the start time if known."""
         if self.since is None:
             return self.message
         return f"{self.message} (since {self.since:%Y-%m-%d %H:%M:%S} UTC)"
 
 
 def is_problem_stored(engine: Engine, name: str) -> bool:
-    """Return whether any process has noted the problem of an alarm. Raises: DatabaseUnavailable."""
+    """Return whether any process has recorded this alarm's problem. Raises: DatabaseUnavailable."""
     with translated(), engine.connect() as connection:
-        return bool(connection.scalar(_IS_STORED, {"name": name}))
+        return bool(connection.scalar(_IS_PROBLEM_STORED, {"name": name}))
 
 
 class Alarms:
-    """The alarms of an installation."""
+    """Detects problems, records them as alarms and notifies operators."""
 
     def __init__(
         self,
@@ -115,98 +124,102 @@ class Alarms:
         post: Post | None = None,
         quiet: Callable[[], Collection[str]] = tuple,
     ) -> None:
-        """Prepare to look at the causes; a problem that lasts longer than patience is an alarm.
+        """Monitor `causes`, which maps each alarm's name to the function that detects its problem.
 
-        `quiet` names the causes that `watch` can skip, and none while any problem is stored.
+        `patience` is the grace period, and `post` sends a notification. `quiet` returns the causes
+        that `watch` can skip, and must return none while any problem is stored.
         """
-        self._quiet = quiet
+        self._skippable_causes = quiet
         self._engine = engine
         self._causes = causes
-        self._patience = patience
+        self._grace_period = patience
         self._post = post
         self._holder = Holder("alarms", uuid4().hex)
 
     def current(self) -> list[Alarm]:
-        """Return the alarms that are on. Raises: DatabaseUnavailable.
+        """Return the active alarms. Raises: DatabaseUnavailable.
 
-        Workers look for problems. If none of them does, return what is wrong at this moment.
+        If no worker sweeps, the stored alarms may be stale, so detect the problems now instead.
         """
         turn = sweeper_turn(self._engine)
         if turn is None or not turn.is_current:
-            present, _ = self._look()
+            problems, _ = self._detect_problems()
             if MIXED_RELEASES not in {alarm.name for alarm in self.noted()}:
-                present.pop(MIXED_RELEASES, None)
-            return [Alarm(name, problem.message) for name, problem in present.items()]
+                problems.pop(MIXED_RELEASES, None)
+            return [Alarm(name, problem.message) for name, problem in problems.items()]
         return self.noted()
 
     @property
     def names(self) -> Collection[str]:
-        """The names that alarms can have."""
+        """The names of all possible alarms."""
         return self._causes.keys()
 
     def noted(self) -> list[Alarm]:
-        """Return the alarms that were on when somebody last looked."""
+        """Return the active alarms as stored by the last `watch` in any process."""
         with translated(), self._engine.connect() as connection:
-            return [Alarm(*row) for row in connection.execute(_CURRENT)]
+            return [Alarm(*row) for row in connection.execute(_SELECT_ACTIVE_ALARMS)]
 
     def watch(self) -> None:
-        """Look at all causes, then log and post what has begun or ended."""
-        quiet = self._quiet()
-        present, unknown = self._look(quiet)
-        if quiet and not present:
+        """Detect problems, then record, log and post the alarms that have begun or ended."""
+        skipped = self._skippable_causes()
+        problems, undetermined = self._detect_problems(skipped)
+        if skipped and not problems:
             return
-        values = {
-            "present": list(present),
-            "messages": [problem.message for problem in present.values()],
-            "lasted": [problem.lasted for problem in present.values()],
-            "unknown": unknown,
-            "patience": self._patience,
+        parameters = {
+            "present": list(problems),
+            "messages": [problem.message for problem in problems.values()],
+            "lasted": [problem.lasted for problem in problems.values()],
+            "unknown": undetermined,
+            "patience": self._grace_period,
         }
         with translated(), self._engine.begin() as connection:
-            connection.execute(_FORGET, values)
-            connection.execute(_SEE, values)
-            begun = connection.execute(_BEGIN, values).all()
-            ended = connection.execute(_END, values).all()
+            connection.execute(_DELETE_STALE_PROBLEMS, parameters)
+            connection.execute(_UPSERT_PROBLEMS, parameters)
+            begun = connection.execute(_BEGIN_ALARMS, parameters).all()
+            ended = connection.execute(_END_ALARMS, parameters).all()
         for state, rows in (("began", begun), ("ended", ended)):
             for row in rows:
                 log_alarm(row.name, state, row.message, since=row.since.isoformat())
-        self._post_news()
+        self._notify_operators()
 
-    def _look(self, skipped: Collection[str] = ()) -> tuple[dict[str, Problem], list[str]]:
-        """Return all problems by name, and the causes that cannot be looked at now."""
-        present, unknown = {}, []
+    def _detect_problems(
+        self, skipped: Collection[str] = ()
+    ) -> tuple[dict[str, Problem], list[str]]:
+        """Return the problems by alarm name, and the names of the causes that raised an error."""
+        problems, undetermined = {}, []
         for name, cause in self._causes.items():
             try:
                 if name not in skipped and (problem := cause()):
-                    present[name] = problem
+                    problems[name] = problem
             except PpcFetchError:
-                unknown.append(name)
-        return present, unknown
+                undetermined.append(name)
+        return problems, undetermined
 
-    def _post_news(self) -> None:
-        """Post in one process at a time: another may begin to watch while a receiver is slow."""
+    def _notify_operators(self) -> None:
+        """Post under a lock, since another process may call `watch` while a receiver is slow."""
         with translated(), self._engine.connect() as connection:
-            has_news = connection.execute(_NEWS).first() is not None
-        if has_news and self._take_turn(POSTING_TURN):
+            has_pending = connection.execute(_SELECT_PENDING_NOTIFICATIONS).first() is not None
+        if has_pending and self._lock_posting_for(POSTING_TURN):
             try:
-                self._post_in_turn()
+                self._post_pending()
             finally:
-                self._take_turn(timedelta(0))
+                self._lock_posting_for(timedelta(0))
 
-    def _take_turn(self, length: timedelta) -> bool:
-        return take_turn(self._engine, "alarm news", self._holder, length)
+    def _lock_posting_for(self, duration: timedelta) -> bool:
+        """Take or renew the posting lock, and return whether we hold it. Zero releases it."""
+        return take_turn(self._engine, "alarm news", self._holder, duration)
 
-    def _post_in_turn(self) -> None:
+    def _post_pending(self) -> None:
         with translated(), self._engine.begin() as connection:
-            connection.execute(_FORGET_UNKNOWN)
-            news = connection.execute(_NEWS).all()
-        for row in news:
+            connection.execute(_DELETE_UNANNOUNCED_ALARMS)
+            pending = connection.execute(_SELECT_PENDING_NOTIFICATIONS).all()
+        for row in pending:
             state = "began" if row.ended_at is None else "ended"
-            message = news_of(row.name, state, row.message, row.since)
-            if self._post is not None and not self._post(message):
-                return  # All that is left is sent in the next round.
-            done = _BEGINNING_POSTED if row.ended_at is None else _END_POSTED
+            payload = news_of(row.name, state, row.message, row.since)
+            if self._post is not None and not self._post(payload):
+                return  # The next `watch` sends the remaining notifications.
+            statement = _MARK_POSTED if row.ended_at is None else _DELETE_ALARM
             with translated(), self._engine.begin() as connection:
-                connection.execute(done, {"name": row.name})
-            if not self._take_turn(POSTING_TURN):
+                connection.execute(statement, {"name": row.name})
+            if not self._lock_posting_for(POSTING_TURN):
                 return

@@ -1,4 +1,7 @@
-"""Causes of alarms about people who wait for mail, or for checks of what they watch."""
+"""Detect problems that keep users waiting: failing e-mail and overdue scheduled checks.
+
+`alarms.causes` registers these detectors. Each returns the current problem, or None.
+"""
 
 from datetime import timedelta
 
@@ -11,19 +14,19 @@ from ppcfetch.pool import Pool
 from ppcfetch.queue.postgres.pauses import PostgresPauses
 from ppcfetch.tracking.lateness.lateness import count_stopped
 
-_CATCHING_UP = timedelta(hours=3)
-"""How long watched domains have for their checks after a pause, before they raise an alarm."""
+_CATCH_UP_TIME = timedelta(hours=3)
+"""How long scheduled checks may take to catch up after a pause, before the alarm is raised."""
 
-_WAITING_NOTIFICATION = text("""
+_SELECT_NOTIFICATION_ERROR = text("""
 SELECT left(jobs.error, 300) FROM subscriptions
 JOIN jobs ON kind = 'message' AND subject = 'message ' || subscriptions.id AND kind <> 'walk'
 WHERE mail_failing_since < now() - CAST(:age AS interval)
     AND state IN ('queued', 'running') AND jobs.error IS NOT NULL
 LIMIT 1
 """)
-_TRY_MAIL = "ppcfetch mail test tries the settings"
+_MAIL_TEST_ADVICE = "ppcfetch mail test tries the settings"
 
-_HAVE_WATCHES_STOPPED = text("""
+_IS_WATCH_ALARM_ACTIVE = text("""
 SELECT EXISTS (
     SELECT FROM alarms WHERE name = 'watches_stopped' AND began_at IS NOT NULL AND ended_at IS NULL
 )
@@ -33,23 +36,31 @@ SELECT EXISTS (
 def failing_mail(engine: Engine) -> Problem | None:
     """Report that invitations, password links or notifications cannot be sent."""
     if error := lasting_failure(engine):
-        return Problem(f"people wait for invitations or password links: {error}; {_TRY_MAIL}")
+        return Problem(
+            f"people wait for invitations or password links: {error}; {_MAIL_TEST_ADVICE}"
+        )
     with translated(), engine.connect() as connection:
-        error = connection.scalar(_WAITING_NOTIFICATION, {"age": ALARM_AFTER})
-    return Problem(f"people wait for notifications: {error}; {_TRY_MAIL}") if error else None
+        error = connection.scalar(_SELECT_NOTIFICATION_ERROR, {"age": ALARM_AFTER})
+    return (
+        Problem(f"people wait for notifications: {error}; {_MAIL_TEST_ADVICE}") if error else None
+    )
 
 
 def stopped_watches(engine: Engine, every: timedelta | None) -> Problem | None:
-    """Report watched domains without checks, unless a recent pause explains the delay."""
+    """Report watched domains whose ads have not been checked for two intervals (`every`).
+
+    A recent pause of the bulk pool excuses the delay, unless the pool is paused indefinitely or the
+    alarm is already active.
+    """
     with translated(), engine.connect() as connection:
         domains, oldest = count_stopped(connection, every, is_for_alarm=True)
         if not domains:
             return None
-        is_on = connection.scalar(_HAVE_WATCHES_STOPPED)
+        is_alarm_active = connection.scalar(_IS_WATCH_ALARM_ACTIVE)
     pauses = PostgresPauses(engine)
     pause = pauses.pause_of(Pool.BULK)
-    is_endless = pause is not None and pause.ends_at is None
-    if not (is_on or is_endless) and pauses.was_paused(Pool.BULK, _CATCHING_UP):
+    is_indefinite = pause is not None and pause.ends_at is None
+    if not (is_alarm_active or is_indefinite) and pauses.was_paused(Pool.BULK, _CATCH_UP_TIME):
         return None
     return Problem(
         f"watched domains without a check for two intervals: {domains:,}, longest {oldest}; their"

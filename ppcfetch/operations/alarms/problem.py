@@ -1,4 +1,4 @@
-"""What the cause of an alarm reports."""
+"""The interface between `Alarms` and its causes, the functions that detect problems."""
 
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -8,27 +8,27 @@ from time import monotonic
 
 @dataclass(frozen=True, slots=True)
 class Problem:
-    """What is wrong now."""
+    """A currently detected fault, which becomes an alarm if it outlasts the grace period."""
 
     message: str
     lasted: timedelta = timedelta(0)
-    """For how long at least, if that can be told; else it begins when it is first seen."""
+    """How long the problem had already existed when detected. Counts towards the grace period."""
 
 
 Cause = Callable[[], Problem | None]
-"""Returns what is wrong, or None. An error means that this cannot be said at the moment."""
+"""A detector that returns the current problem, or None. It raises if it cannot find out."""
 
 
 def hourly_while_well(
     cause: Cause, is_stored: Callable[[], bool], clock: Callable[[], float] = monotonic
 ) -> Cause:
-    """Return a cause that rests for an hour whenever the given, costly cause finds no problem.
+    """Throttle an expensive cause to once an hour for as long as it finds no problem.
 
-    `is_stored` tells whether another process has found the problem since, which ends the rest.
+    `is_stored` returns whether another process has recorded the problem, which lifts the throttle.
     """
     due_at = clock()
 
-    def look() -> Problem | None:
+    def throttled_cause() -> Problem | None:
         nonlocal due_at
         if clock() < due_at and not is_stored():
             return None
@@ -36,4 +36,4 @@ def hourly_while_well(
             due_at = clock() + timedelta(hours=1).total_seconds()
         return problem
 
-    return look
+    return throttled_cause

@@ -1,4 +1,10 @@
-"""Causes of alarms about jobs, their messages and the sweep."""
+"""Detect problems in the job queue. Each detector returns the current problem, or None.
+
+`alarms.causes` registers the detectors. A job is a PostgreSQL row; once admitted, it also gets a
+message in its pool's Redis stream. A delivery is a message that a worker holds. The worker renews
+it with heartbeats, or loses the job after `lease`. The sweep is the workers' periodic maintenance
+round, which republishes lost messages. See `ppcfetch.queue`.
+"""
 
 from collections.abc import Collection
 from datetime import timedelta
@@ -23,14 +29,16 @@ from ppcfetch.queue.redis.stream import live_messages
 from ppcfetch.words import duration
 
 STANDSTILL_LEASES = 1.5
-"""A delivery is renewed four times a lease, or recovered by another worker after one."""
+"""Work counts as stalled after this many lease durations. Normally a delivery is renewed four times
+per lease, or taken over by another worker after one lease."""
 MAX_DELIVERIES = 5
 MAX_DEAD_PER_HOUR = 5
 
-# Admitted jobs are few, however many wait for their turn. Some of those that wait for a permit
-# count too, since only a worker admits them. Whatever a job of any kind stores is progress, and so
-# is its end.
-_WORK = text("""
+# One row about a pool's due and running jobs: their count, the age of the last heartbeat, the
+# longest `wait`, the time since any activity (`silence`), and whether any job has saved a step or
+# finished within `:limit` (`has_moved`). Admitted jobs are few, however long the queue. Up to 100
+# jobs that wait for the rate limit count too, since only a worker admits them.
+_SELECT_POOL_PROGRESS = text("""
 SELECT count(*) AS jobs, clock_timestamp() - max(beat_at) AS last_beat,
     clock_timestamp() - min(due_at) FILTER (WHERE state = 'queued') AS wait,
     clock_timestamp() - greatest(
@@ -55,13 +63,13 @@ FROM (
 WHERE state = 'running' OR due_at <= clock_timestamp()
 """)
 
-_RENEWED = text("""
+_SELECT_LEASED_JOBS = text("""
 SELECT id FROM jobs
 WHERE id = ANY(CAST(:ids AS bigint[])) AND state = 'running'
     AND beat_at > clock_timestamp() - CAST(:lease AS interval)
 """)
 
-_DEAD = text("""
+_COUNT_RECENT_DEAD_JOBS = text("""
 SELECT count(*) AS jobs, left(mode() WITHIN GROUP (ORDER BY error), 200) AS error
 FROM undecided_jobs WHERE finished_at > statement_timestamp() - interval '1 hour'
 """)
@@ -71,19 +79,24 @@ def pending_deliveries(
     engine: Engine, redis: Redis, pool: Pool, lease: timedelta
 ) -> Problem | None:
     """Report deliveries that are repeated too often, or that no worker renews."""
-    problem = _unsettled(engine, redis, pool, lease)
+    problem = _find_delivery_problem(engine, redis, pool, lease)
     if problem and (PostgresPauses(engine).was_paused(pool, lease) or wrong_source(engine, lease)):
         return None
     return problem
 
 
-def _unsettled(engine: Engine, redis: Redis, pool: Pool, lease: timedelta) -> Problem | None:
-    held = {one.job_id or 0: one.token.deliveries for one in live_messages(redis, Keys(), pool)}
-    often = {job for job, deliveries in held.items() if deliveries > MAX_DELIVERIES}
-    if often := often - _renewed(engine, often, lease):
-        job = min(often)
+def _find_delivery_problem(
+    engine: Engine, redis: Redis, pool: Pool, lease: timedelta
+) -> Problem | None:
+    counts = {
+        delivery.job_id or 0: delivery.token.deliveries
+        for delivery in live_messages(redis, Keys(), pool)
+    }
+    redelivered = {job for job, times in counts.items() if times > MAX_DELIVERIES}
+    if redelivered := redelivered - _jobs_with_live_lease(engine, redelivered, lease):
+        job = min(redelivered)
         return Problem(
-            f"job {job} of the pool {pool} was delivered {held[job]} times: its workers die, or"
+            f"job {job} of the pool {pool} was delivered {counts[job]} times: its workers die, or"
             " take it from each other; ppcfetch status --workers shows who they are"
         )
     limit = lease * STANDSTILL_LEASES
@@ -97,22 +110,25 @@ def _unsettled(engine: Engine, redis: Redis, pool: Pool, lease: timedelta) -> Pr
     return None
 
 
-def _renewed(engine: Engine, jobs: Collection[int], lease: timedelta) -> frozenset[int]:
-    """Return which of these jobs a living worker of ours runs."""
+def _jobs_with_live_lease(
+    engine: Engine, jobs: Collection[int], lease: timedelta
+) -> frozenset[int]:
     if not jobs:
         return frozenset()
     with translated(), engine.connect() as connection:
-        return frozenset(connection.scalars(_RENEWED, {"ids": list(jobs), "lease": lease}))
+        return frozenset(
+            connection.scalars(_SELECT_LEASED_JOBS, {"ids": list(jobs), "lease": lease})
+        )
 
 
 def stuck_pool(
     engine: Engine, inspector: RedisInspector, pool: Pool, lease: timedelta
 ) -> Problem | None:
-    """Report why a pool's waiting jobs make no progress."""
+    """Report a pool that has work but is paused indefinitely, has no worker, or saves nothing."""
     limit = lease * STANDSTILL_LEASES
     with translated(), engine.connect() as connection:
-        work = connection.execute(_WORK, {"pool": pool, "limit": limit}).one()
-    if not work.jobs or wrong_source(engine, lease) or is_drill(engine):
+        progress = connection.execute(_SELECT_POOL_PROGRESS, {"pool": pool, "limit": limit}).one()
+    if not progress.jobs or wrong_source(engine, lease) or is_drill(engine):
         return None
     pauses = PostgresPauses(engine)
     if pause := pauses.pause_of(pool):
@@ -121,14 +137,14 @@ def stuck_pool(
             f" ppcfetch resume {pool}"
         )
         return None if pause.ends_at else Problem(message)
-    is_renewed = work.last_beat is not None and work.last_beat <= lease
-    if not is_renewed and pool not in map(Keys.pool_of, inspector.owners()):
+    has_heartbeat = progress.last_beat is not None and progress.last_beat <= lease
+    if not has_heartbeat and pool not in map(Keys.pool_of, inspector.owners()):
         return Problem(
             f"the pool {pool} has work but no worker; start one: ppcfetch worker --pool {pool}",
-            lasted=work.silence,
+            lasted=progress.silence,
         )
-    is_still = work.wait is not None and work.wait > limit and not work.has_moved
-    if is_still and not (
+    is_stalled = progress.wait is not None and progress.wait > limit and not progress.has_moved
+    if is_stalled and not (
         pauses.was_paused(pool, limit) or waits_as_planned(engine, inspector, pool)
     ):
         message = (
@@ -140,35 +156,35 @@ def stuck_pool(
 
 
 def differing_ledger(engine: Engine, ledger: Ledger, lease: timedelta) -> Problem | None:
-    """Report a lasting difference between jobs and their messages."""
+    """Report a lasting mismatch between the jobs in PostgreSQL and their messages in Redis."""
     turn = sweeper_turn(engine)
     # Without sweeps, or while they fail, messages are missing for a reason that has its own alarm.
-    is_swept = turn is not None and turn.is_current and not failed_chores(engine)
-    ignored = {Kind.STRAY} if is_swept else {Kind.STRAY, Kind.MISSING}
-    found = [one for one in ledger.lasting() if one.kind not in ignored]
-    # After Redis has lost its data, running jobs need no message before they end.
-    missing = {one.job for one in found if one.job and one.kind is Kind.MISSING}
-    needless = _renewed(engine, missing, lease)
-    found = [one for one in found if one.kind is not Kind.MISSING or one.job not in needless]
-    if not found:
+    sweeps_work = turn is not None and turn.is_current and not failed_chores(engine)
+    ignored_kinds = {Kind.STRAY} if sweeps_work else {Kind.STRAY, Kind.MISSING}
+    diffs = [diff for diff in ledger.lasting() if diff.kind not in ignored_kinds]
+    # If Redis has lost its data, running jobs can still finish without their messages.
+    missing = {diff.job for diff in diffs if diff.job and diff.kind is Kind.MISSING}
+    running = _jobs_with_live_lease(engine, missing, lease)
+    diffs = [diff for diff in diffs if diff.kind is not Kind.MISSING or diff.job not in running]
+    if not diffs:
         return None
     return Problem(
-        f"jobs and messages do not match, in {len(found):,} cases: {found[0].kind}, such as job"
-        f" {found[0].job}; does another program write to our streams? ppcfetch status --ledger"
+        f"jobs and messages do not match, in {len(diffs):,} cases: {diffs[0].kind}, such as job"
+        f" {diffs[0].job}; does another program write to our streams? ppcfetch status --ledger"
         " lists them"
     )
 
 
 def failing_chores(engine: Engine) -> Problem | None:
-    """Report the chores of the sweep that fail."""
+    """Report the maintenance tasks that failed in the last sweep."""
     failed = failed_chores(engine)
     return Problem("; ".join(map(str, failed))) if failed else None
 
 
 def dying_jobs(engine: Engine) -> Problem | None:
-    """Report that too many jobs have died within an hour."""
+    """Report that too many jobs have failed permanently within the last hour."""
     with translated(), engine.connect() as connection:
-        dead = connection.execute(_DEAD).one()
+        dead = connection.execute(_COUNT_RECENT_DEAD_JOBS).one()
     if dead.jobs <= MAX_DEAD_PER_HOUR:
         return None
     return Problem(

@@ -1,4 +1,7 @@
-"""Causes of alarms about backups, and about room in Redis and on the disk."""
+"""Detect failing backups and a shortage of disk space or Redis memory.
+
+`alarms.causes` registers these detectors. Each returns the current problem, or None.
+"""
 
 from datetime import timedelta
 from pathlib import Path
@@ -18,8 +21,8 @@ from ppcfetch.reporting.evidence.kept import marked_for, read_kept_space
 
 MIN_FREE_BYTES = 2**30
 
-# Jobs that were stopped by a full disk have begun, so they are among the oldest.
-_FULL = text("""
+# A job that hit a full disk had already started, so searching the oldest jobs is enough.
+_SELECT_DISK_FULL_ERROR = text("""
 SELECT left(error, 200) FROM unnest(CAST(:pools AS text[])) AS one (name)
 CROSS JOIN LATERAL (
     SELECT state, error, wait_reason FROM jobs
@@ -30,7 +33,10 @@ WHERE state = 'queued' AND wait_reason = :reason LIMIT 1
 
 
 def failing_backup(engine: Engine, overdue: timedelta, patience: timedelta) -> Problem | None:
-    """Return the problem as having lasted long enough: it does not pass by itself."""
+    """Report that the last backup failed or is older than `overdue`; zero disables this alarm.
+
+    The problem will not fix itself, so it is backdated by `patience`, the alarms' grace period.
+    """
     with translated(), engine.connect() as connection:
         message = read_backup_problem(connection, overdue) if overdue else None
     return Problem(message, lasted=patience) if message else None
@@ -57,27 +63,28 @@ def full_disk(engine: Engine, folder: Path | None) -> Problem | None:
         free_mib = free / 2**20
         return Problem(f"only {free_mib:,.0f} MiB of disk space are left in {folder}; make room")
     with translated(), engine.begin() as connection:
-        refused: str | None = connection.scalar(
-            _FULL, {"reason": str(WaitReason.DISK_FULL), "pools": list(map(str, Pool))}
+        error: str | None = connection.scalar(
+            _SELECT_DISK_FULL_ERROR,
+            {"reason": str(WaitReason.DISK_FULL), "pools": list(map(str, Pool))},
         )
-    return Problem(f"{refused}; checks continue once there is room") if refused else None
+    return Problem(f"{error}; checks continue once there is room") if error else None
 
 
 def large_evidence(engine: Engine, pictures_mb: int) -> Problem | None:
-    """Report that the pictures which are never pruned exceed the limit for all pictures."""
+    """Report that pictures exempt from pruning (evidence, saved ads) alone exceed `pictures_mb`."""
     with translated(), engine.connect() as connection:
-        kept = read_kept_space(connection)
-        if kept is None or kept.bytes <= pictures_mb * 2**20:
+        usage = read_kept_space(connection)
+        if usage is None or usage.bytes <= pictures_mb * 2**20:
             return None
-        domain = marked_for(connection, kept.largest)
+        domain = marked_for(connection, usage.largest)
     if domain is None:
         return Problem(
-            f"pictures of saved ads and evidence take {kept.bytes / 2**20:,.0f} MiB, the most for"
-            f" saved ads of {kept.largest}; raise PPCFETCH_PICTURES_MB if the disk has room, or"
+            f"pictures of saved ads and evidence take {usage.bytes / 2**20:,.0f} MiB, the most for"
+            f" saved ads of {usage.largest}; raise PPCFETCH_PICTURES_MB if the disk has room, or"
             " have people remove saved ads from their lists"
         )
     return Problem(
-        f"pictures that are kept as evidence take {kept.bytes / 2**20:,.0f} MiB, the most for"
-        f" {kept.largest}, marked as somebody else for {domain}; raise PPCFETCH_PICTURES_MB if the"
-        f" disk has room, or run `ppcfetch unmark {kept.largest}`"
+        f"pictures that are kept as evidence take {usage.bytes / 2**20:,.0f} MiB, the most for"
+        f" {usage.largest}, marked as somebody else for {domain}; raise PPCFETCH_PICTURES_MB if the"
+        f" disk has room, or run `ppcfetch unmark {usage.largest}`"
     )

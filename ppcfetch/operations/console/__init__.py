@@ -1,4 +1,4 @@
-"""What only the operators' pages show: the overview, recent activity, workers and egresses.
+"""Queries behind the operators' web console (`web.ops`). The CLI reuses a few of them.
 
-Start at `overview`.
+Start reading at `overview`.
 """

@@ -1,4 +1,4 @@
-"""What each pool has done in the last hour, minute by minute."""
+"""Each worker pool's throughput in the last hour, by minute, for the operators' web console."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -11,7 +11,7 @@ from ppcfetch.pool import Pool
 MINUTE = timedelta(minutes=1)
 MINUTES = 60
 
-_COUNTS = text("""
+_COUNT_BY_MINUTE = text("""
 SELECT 'jobs' AS what, pool, date_trunc('minute', finished_at) AS minute, count(*) AS number
 FROM jobs WHERE state = 'done' AND finished_at BETWEEN :since AND :now GROUP BY 2, 3
 UNION ALL
@@ -20,35 +20,36 @@ FROM page_log WHERE written_at BETWEEN :since AND :now GROUP BY 2, 3
 """)
 
 Counts = Mapping[tuple[str, str, datetime], int]
-"""By what was counted, pool and minute."""
+"""Counts keyed by metric ("jobs" or "pages"), pool and minute."""
 
 
 @dataclass(frozen=True, slots=True)
 class Activity:
-    """Finished jobs and saved pages in each minute, ending with the current one."""
+    """Finished jobs and saved pages of ads per minute, ending with the current minute."""
 
     jobs: tuple[int, ...]
     pages: tuple[int, ...]
 
 
 class LastHour:
-    """Remembers past minutes, so that an open page counts only the newest rows."""
+    """Reads throughput and caches past minutes, so that a reload counts only the newest rows."""
 
     def __init__(self) -> None:
-        self._known: tuple[datetime, Counts] | None = None
+        self._cache: tuple[datetime, Counts] | None = None
 
     def read(self, connection: Connection, now: datetime) -> Mapping[Pool, Activity]:
-        """Return the activity of each pool. Several threads may call this at once."""
+        """Return the throughput of each pool. Safe to call from several threads."""
         current = now.replace(second=0, microsecond=0)
-        minutes = [current - MINUTE * back for back in reversed(range(MINUTES))]
-        settled, known = self._known or (minutes[0], {})
-        since = max(min(settled, current), minutes[0])
-        counts = {key: number for key, number in known.items() if minutes[0] <= key[2] < since}
-        for row in connection.execute(_COUNTS, {"since": since, "now": now}):
+        minutes = [current - MINUTE * age for age in reversed(range(MINUTES))]
+        cached_until, cached = self._cache or (minutes[0], {})
+        since = max(min(cached_until, current), minutes[0])
+        counts = {key: number for key, number in cached.items() if minutes[0] <= key[2] < since}
+        for row in connection.execute(_COUNT_BY_MINUTE, {"since": since, "now": now}):
             counts[row.what, row.pool, row.minute] = row.number
-        self._known = current - MINUTE, counts  # rows of that minute may not be committed yet
+        # The previous minute may still have uncommitted rows, so it is recounted next time.
+        self._cache = current - MINUTE, counts
 
-        def series(what: str, pool: Pool) -> tuple[int, ...]:
-            return tuple(counts.get((what, pool, minute), 0) for minute in minutes)
+        def series(metric: str, pool: Pool) -> tuple[int, ...]:
+            return tuple(counts.get((metric, pool, minute), 0) for minute in minutes)
 
         return {pool: Activity(series("jobs", pool), series("pages", pool)) for pool in Pool}

@@ -1,4 +1,7 @@
-"""The audit log in pages, with the addresses of accounts that still exist."""
+"""Read the audit log page by page, for the operators' web console.
+
+References such as `user 7` are shown as e-mail addresses if the user still exists.
+"""
 
 import re
 from collections.abc import Sequence
@@ -13,10 +16,13 @@ from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.words import VERDICTS
 from ppcfetch.words import _, plain
 
-_VERDICT = re.compile(r"(AR[0-9]+): (own|partner|other)(, set by user [0-9]+)?(.*)", re.DOTALL)
-"""The reason that is stored with a change of a verdict."""
+_VERDICT_REASON_PATTERN = re.compile(
+    r"(AR[0-9]+): (own|partner|other)(, set by user [0-9]+)?(.*)", re.DOTALL
+)
+"""Matches the reason logged when a verdict (whose account an advertiser is) changes, such as
+`AR123: partner, set by user 7`."""
 
-_ENTRIES = text("""
+_SELECT_ENTRIES = text("""
 SELECT entry.id, at, coalesce(actor.email, who) AS who, action,
     coalesce(person.email, target) AS target, reason, advertisers.name, author.email AS author
 FROM (
@@ -35,7 +41,7 @@ ORDER BY entry.id DESC
 
 @dataclass(frozen=True, slots=True)
 class LogLine:
-    """An entry as operators read it."""
+    """An audit entry, formatted for display."""
 
     id: int
     at: datetime
@@ -53,21 +59,29 @@ def read_audit_log(
     after: int | None = None,
     without: Sequence[str] = (),
 ) -> list[LogLine]:
-    """Return entries newest first, of one action or all; `after` ended the previous page."""
-    values = {"count": count, "action": action, "before": after or 2**63 - 1}
-    return list(map(_line, connection.execute(_ENTRIES, values | {"without": list(without)})))
+    """Return up to `count` entries, newest first; `after` is the previous page's last ID.
+
+    `action` restricts the result to one action, and `without` lists actions to exclude.
+    """
+    parameters = {"count": count, "action": action, "before": after or 2**63 - 1}
+    return list(
+        map(
+            _format_entry,
+            connection.execute(_SELECT_ENTRIES, parameters | {"without": list(without)}),
+        )
+    )
 
 
-def _line(row: Row[Any]) -> LogLine:
-    """Return an entry, with a verdict in the words of the site."""
+def _format_entry(row: Row[Any]) -> LogLine:
+    """Convert a row, rewriting a verdict change with the advertiser's name and a readable label."""
     line = LogLine(row.id, row.at, row.who, row.action, row.target, row.reason)
     kind, _space, domain = line.target.partition(" ")
-    found = _VERDICT.fullmatch(line.reason or "")
-    if kind != "verdicts" or found is None:
+    match = _VERDICT_REASON_PATTERN.fullmatch(line.reason or "")
+    if kind != "verdicts" or match is None:
         return line
-    advertiser, verdict, by, rest = found.groups()
-    if by and row.author:
-        by = _(", set by {}").format(row.author)
+    advertiser, verdict, set_by, suffix = match.groups()
+    if set_by and row.author:
+        set_by = _(", set by {}").format(row.author)
     name = f"{plain(row.name)} ({short_id(advertiser)})" if row.name else advertiser
-    reason = f"{name}: {VERDICTS[Verdict(verdict)]}{by or ''}{rest}"
+    reason = f"{name}: {VERDICTS[Verdict(verdict)]}{set_by or ''}{suffix}"
     return replace(line, target=domain, reason=reason)

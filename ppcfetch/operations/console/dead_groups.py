@@ -1,4 +1,7 @@
-"""Dead jobs that need a decision, grouped by their error."""
+"""Group dead (permanently failed) jobs by error, for the web console and `ppcfetch doctor`.
+
+Only jobs that an operator has yet to retry or discard are included.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -10,8 +13,9 @@ from ppcfetch.operations.status import MAX_COUNTED
 
 MAX_EXAMPLES = 3
 
-# Subjects and long numbers differ from job to job. HTTP statuses have three digits, and stay.
-_GROUPS = text(f"""
+# One row per `DeadGroup`. Errors are compared with the job's subject and numbers of four or more
+# digits masked, since those vary between jobs. Three-digit HTTP statuses still distinguish errors.
+_SELECT_DEAD_GROUPS = text(f"""
 SELECT md5(kind || ' ' || cause) AS key, kind,
     CASE WHEN min(error) = max(error) THEN min(error) ELSE cause END,
     array_agg(id ORDER BY id), (array_agg(subject ORDER BY id))[1:{MAX_EXAMPLES}], max(finished_at)
@@ -21,7 +25,7 @@ FROM (
     FROM undecided_jobs ORDER BY id DESC LIMIT {MAX_COUNTED}
 ) newest
 GROUP BY kind, cause ORDER BY count(*) DESC, max(id) DESC
-""")  # noqa: S608 -- our own numbers
+""")  # noqa: S608 -- interpolates only constants
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,12 +36,12 @@ class DeadGroup:
     kind: str
     error: str
     jobs: Sequence[int]
-    """Oldest first."""
+    """The job IDs, oldest first."""
     examples: Sequence[str]
-    """The subjects of the first jobs."""
+    """The subjects, such as domains, of the oldest few jobs."""
     last_died: datetime | None
 
 
 def read_dead_groups(connection: Connection) -> list[DeadGroup]:
     """Return the groups of the newest MAX_COUNTED dead jobs, largest first."""
-    return [DeadGroup(*row) for row in connection.execute(_GROUPS)]
+    return [DeadGroup(*row) for row in connection.execute(_SELECT_DEAD_GROUPS)]

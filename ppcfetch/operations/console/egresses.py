@@ -1,4 +1,8 @@
-"""The pace of each egress: blocks from the database, and short backoffs from Redis."""
+"""The rate-limit status of each egress (route to the ad archive), for the operators' console.
+
+Each lane (kind of request, such as searches or pictures) has its own limit. Its status is the
+stricter of two records: the archive's blocks in PostgreSQL, and short backoffs in Redis.
+"""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -13,12 +17,12 @@ from ppcfetch.archive.postgres.blocks import Standing, read_standings
 
 @dataclass(frozen=True, slots=True)
 class EgressPace:
-    """How one kind of request is doing on one egress."""
+    """The rate-limit status of one lane on one egress."""
 
     lane: Lane
     facts: EgressFacts
     full_rate: float | None
-    """Requests a second; None for no limit."""
+    """The configured requests per second; None if unlimited."""
 
 
 def read_egresses(
@@ -27,17 +31,19 @@ def read_egresses(
     plan: Plan,
     backoffs: Mapping[Lane, Sequence[EgressFacts]],
 ) -> Iterator[EgressPace]:
-    """Yield each lane of each egress. `backoffs` is what Redis knows."""
-    standings = {
+    """Yield the status of each lane of each egress in `plan`. `backoffs` comes from Redis."""
+    blocks = {
         previews: read_standings(connection, now, of_previews=previews) if plan.first_rest else {}
         for previews in (False, True)
     }
-    known = {(one.name, lane): one for lane, egresses in backoffs.items() for one in egresses}
+    backoff_by_route = {
+        (egress.name, lane): egress for lane, egresses in backoffs.items() for egress in egresses
+    }
     for name in plan.egresses:
-        well = EgressFacts(name, timedelta(0), trying=False, rate=1, why="")
+        healthy = EgressFacts(name, timedelta(0), trying=False, rate=1, why="")
         for lane in Lane:
-            block = standings[lane.is_preview].get(name, Standing())
-            backoff = known.get((name, lane), well)
+            block = blocks[lane.is_preview].get(name, Standing())
+            backoff = backoff_by_route.get((name, lane), healthy)
             facts = EgressFacts(
                 name,
                 rest=max(block.rest, backoff.rest),

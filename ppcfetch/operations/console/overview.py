@@ -1,4 +1,8 @@
-"""Everything on the operators' first page, at a cost that does not grow with the jobs."""
+"""Collect the data for the overview page of the operators' web console (`/ops`).
+
+The page shows alarms, the two worker pools, and the rate limits on requests to Google's ad archive.
+Counts are capped, so that the page stays fast however many jobs are queued.
+"""
 
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
@@ -23,14 +27,14 @@ from ppcfetch.operations.stream_inspector import RedisInspector
 from ppcfetch.operations.verification import Verification, last_verification
 
 MAX_READ = 500
-"""How many rows of dead jobs, and of each pool's line, are read."""
+"""The maximum number of dead jobs, and of each pool's waiting jobs, whose rows are read."""
 
-_NOW_AND_NOTICE = text("""
+_SELECT_TIME_AND_RESTORE_NOTICE = text("""
 SELECT clock_timestamp(), (SELECT value FROM facts WHERE name = 'restore notice')
 """)
 
-# An index answers this without the rows, so it can count much further.
-_ACTIVE = text("""
+# An index-only scan, which can afford a much higher limit than `MAX_READ`.
+_COUNT_ACTIVE_JOBS = text("""
 SELECT count(*) FROM (
     SELECT FROM jobs WHERE pool = :pool AND state IN ('queued', 'running') ORDER BY id LIMIT :most
 ) active
@@ -39,7 +43,7 @@ SELECT count(*) FROM (
 
 @dataclass(frozen=True, slots=True)
 class PoolOverview:
-    """A pool now, and in the last hour."""
+    """A worker pool's current state and search rate, and its throughput in the last hour."""
 
     state: PoolState
     condition: Condition
@@ -51,19 +55,23 @@ class PoolOverview:
 
 @dataclass(frozen=True, slots=True)
 class Overview:
-    """The installation at one moment."""
+    """A snapshot of everything that the overview page shows."""
 
     now: datetime
     has_redis: bool
     alarms: Sequence[Alarm]
     pools: Sequence[PoolOverview]
     backlog: Backlog
+    """The ads whose text and pictures have yet to be read."""
     plan: Plan | None
-    """None before any worker has started."""
+    """The workers' configured rate limits; None before any worker has started."""
     egresses: Sequence[EgressPace]
+    """The status of each route to the archive, such as a proxy."""
     requests_today: int
     verification: Verification | None
+    """The last test of whether the archive behaves as expected, if any."""
     upcoming: Sequence[Upcoming] = ()
+    """Who gets the next requests under the rate limit."""
     restore_notice: RestoreNotice | None = None
 
 
@@ -75,17 +83,25 @@ def read_overview(
     *,
     lease: timedelta,
 ) -> Overview:
-    """Return the overview; a silent Redis is waited for only once. Raises: DatabaseUnavailable."""
+    """Return the overview. If Redis is down, wait for its timeout only once.
+
+    `inspectors` has a Redis reader for each lane (kind of request with its own rate limit).
+    Raises: DatabaseUnavailable.
+    """
     states = pool_states(engine, inspectors[Lane.SEARCHES], most=MAX_READ)
     has_redis = all(state.workers is not None for state in states)
-    current = alarms.noted()  # while no worker looks for them, the site does
+    # Stored alarms are up to date even without workers, because the site then detects them.
+    active_alarms = alarms.noted()
     with translated(), engine.connect() as connection:
-        clock, notice = connection.execute(_NOW_AND_NOTICE).one()
-        now, plan = clock.astimezone(UTC), read_plan(connection)
+        database_now, notice = connection.execute(_SELECT_TIME_AND_RESTORE_NOTICE).one()
+        now, plan = database_now.astimezone(UTC), read_plan(connection)
         backoffs = {}
         if plan and has_redis:
             with suppress(StreamUnavailable):
-                backoffs = {lane: one.egresses(plan.egresses) for lane, one in inspectors.items()}
+                backoffs = {
+                    lane: inspector.egresses(plan.egresses)
+                    for lane, inspector in inspectors.items()
+                }
         activity = hour.read(connection, now)
         pools = [
             PoolOverview(
@@ -93,14 +109,14 @@ def read_overview(
                 condition_of(state, lease) if has_redis or state.pause else Condition.UNKNOWN,
                 read_pace(connection, Lane.SEARCHES, state.pool),
                 activity[state.pool],
-                _waiting(connection, state),
+                _count_queued_jobs(connection, state),
             )
             for state in states
         ]
         return Overview(
             now=now,
             has_redis=has_redis,
-            alarms=current,
+            alarms=active_alarms,
             pools=pools,
             backlog=read_backlog(connection),
             plan=plan,
@@ -112,10 +128,11 @@ def read_overview(
         )
 
 
-def _waiting(connection: Connection, state: PoolState) -> int:
-    read = state.due + state.waiting + state.not_yet_due
-    if read < MAX_READ:
-        return read
-    values = {"pool": state.pool, "most": MAX_COUNTED + state.running}
-    active: int = connection.execute(_ACTIVE, values).scalar_one()
+def _count_queued_jobs(connection: Connection, state: PoolState) -> int:
+    """Return the number of queued jobs, recounting if `state` may be truncated at `MAX_READ`."""
+    queued = state.due + state.waiting + state.not_yet_due
+    if queued < MAX_READ:
+        return queued
+    parameters = {"pool": state.pool, "most": MAX_COUNTED + state.running}
+    active: int = connection.execute(_COUNT_ACTIVE_JOBS, parameters).scalar_one()
     return max(active - state.running, 0)

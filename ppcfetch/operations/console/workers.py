@@ -1,4 +1,9 @@
-"""Workers and the leases that they hold."""
+"""List the workers with their running jobs and their health, for the web console and the CLI.
+
+A worker process reserves a consumer name, such as `bulk.1`, in Redis, and registers in the
+`workers` table. It holds an expiring lease on each of its jobs, which heartbeats renew. This module
+merges what Redis and PostgreSQL know about each name.
+"""
 
 from collections import defaultdict
 from collections.abc import Sequence
@@ -17,10 +22,10 @@ from ppcfetch.operations.stream_inspector import RedisInspector
 from ppcfetch.operations.worker_liveness import SILENT_AFTER_LEASES, Liveness, read_liveness
 from ppcfetch.queue.postgres.presence import key_of
 
-_RUNNING = text(f"""
+_SELECT_RUNNING_JOBS = text(f"""
 SELECT {VIEW_COLUMNS} FROM jobs WHERE state = 'running' AND admitted ORDER BY taken_at, id
-""")  # noqa: S608 -- our own names
-_WORKERS = text("""
+""")  # noqa: S608 -- interpolates only constants
+_SELECT_WORKERS = text("""
 SELECT consumer, process, threads, lease, expires_at > clock_timestamp() AS is_alive,
     process_key, server_started_at
 FROM workers
@@ -29,7 +34,7 @@ FROM workers
 
 @dataclass(frozen=True, slots=True)
 class Worker:
-    """A consumer name and what it holds."""
+    """A consumer name with its process, its count of unacknowledged messages and its jobs."""
 
     name: str
     process: str | None
@@ -37,19 +42,20 @@ class Worker:
     messages: int
     jobs: Sequence[JobView]
     threads: int | None = None
-    """This and the next two are None if they are not known."""
+    """None if unknown, as are `heartbeat_age` and `lease`."""
     heartbeat_age: timedelta | None = None
     lease: timedelta | None = None
     is_absent: bool = False
-    """Neither server hears from its process, and its database sessions have been closed."""
+    """Whether the process is dead: its database sessions are closed, and it is silent in Redis."""
     evidence: Literal["sessions", "pooler", "release"] | None = None
-    """Whether its sessions would show its death, or why not; None if that is not known."""
+    """Whether a crash would show as closed database sessions: "sessions" if so, "pooler" or
+    "release" if a connection pooler or an old release prevents that, and None if unknown."""
     is_cut_off: bool = False
-    """It has no connection to the database, but is alive."""
+    """Whether the process is alive but has lost its connection to the database."""
 
     @property
     def state(self) -> Literal["busy", "idle", "silent", "gone"]:
-        """A worker is silent after a missed heartbeat, gone if absent or after a lease."""
+        """The status: "silent" after a missed heartbeat, "gone" if dead or its name has expired."""
         if self.process is None or self.is_absent:
             return "gone"
         age, lease = self.heartbeat_age, self.lease
@@ -60,7 +66,7 @@ class Worker:
 
 @dataclass(frozen=True, slots=True)
 class Workers:
-    """All workers at one moment."""
+    """A snapshot of all workers, and of recent takeovers of jobs from failed workers."""
 
     now: datetime
     workers: Sequence[Worker]
@@ -72,56 +78,62 @@ class Workers:
 
 
 def read_workers(engine: Engine, inspector: RedisInspector) -> Workers:
-    """Return the workers by name. Where Redis is away or has lost a name, the database says."""
+    """Return the workers sorted by name, relying on PostgreSQL where Redis is down or lost data."""
     try:
         consumers, has_redis = inspector.consumers(), True
-        expiries = inspector.name_expiries([one.name for one in consumers])
+        name_ttls = inspector.name_expiries([consumer.name for consumer in consumers])
         liveness = read_liveness(engine, inspector)
     except StreamUnavailable:
-        consumers, has_redis, expiries, liveness = [], False, {}, Liveness()
-    processes = {one.name: one.owner for one in consumers}
-    messages = {one.name: one.held for one in consumers}
+        consumers, has_redis, name_ttls, liveness = [], False, {}, Liveness()
+    processes = {consumer.name: consumer.owner for consumer in consumers}
+    message_counts = {consumer.name: consumer.held for consumer in consumers}
     jobs = defaultdict(list)
     with translated(), engine.connect() as connection:
-        stored = {row.consumer: row for row in connection.execute(_WORKERS)}
-        for row in connection.execute(_RUNNING):
+        rows_by_name = {row.consumer: row for row in connection.execute(_SELECT_WORKERS)}
+        for row in connection.execute(_SELECT_RUNNING_JOBS):
             jobs[row.holder or ""].append(view_of(row))
         now = database_time(connection)
         recovered, recoveries = read_recent_recoveries(connection)
 
-    def last_beat(name: str) -> timedelta | None:
+    def heartbeat_age(name: str) -> timedelta | None:
         return min((now - job.beat_at for job in jobs.get(name, ()) if job.beat_at), default=None)
 
-    for name, row in stored.items():
-        age = last_beat(name)
+    for name, row in rows_by_name.items():
+        age = heartbeat_age(name)
         is_beating = age is not None and row.lease and age <= row.lease * SILENT_AFTER_LEASES
         if not processes.get(name) and (row.is_alive or is_beating):
-            processes[name] = _place(row)
+            processes[name] = _process_label(row)
 
-    def worker(name: str) -> Worker:
+    def build_worker(name: str) -> Worker:
         process = processes.get(name)
-        row = stored.get(name) if process else None
+        row = rows_by_name.get(name) if process else None
         threads, lease = (row.threads, row.lease) if row else (None, None)
-        age = last_beat(name)
-        if lease and name in expiries:
-            age = max(lease - expiries[name], timedelta(0))
-        found = Worker(name, process, messages.get(name, 0), jobs[name], threads, age, lease)
-        return _with_evidence(found, row, liveness) if row and _place(row) == process else found
+        age = heartbeat_age(name)
+        if lease and name in name_ttls:
+            # Each heartbeat resets the name's TTL to a full lease.
+            age = max(lease - name_ttls[name], timedelta(0))
+        worker = Worker(name, process, message_counts.get(name, 0), jobs[name], threads, age, lease)
+        return (
+            _with_liveness(worker, row, liveness)
+            if row and _process_label(row) == process
+            else worker
+        )
 
-    workers = list(map(worker, sorted({*processes, *jobs})))
+    workers = list(map(build_worker, sorted({*processes, *jobs})))
     return Workers(now, workers, has_redis, recovered, recoveries)
 
 
-def _place(row: Any) -> str:
+def _process_label(row: Any) -> str:
+    """Return a worker row's host, PID and release, without the trailing UUID."""
     return str(row.process).rpartition(" ")[0]
 
 
-def _with_evidence(worker: Worker, row: Any, liveness: Liveness) -> Worker:
-    """Return the worker with what its row and both servers say about its process."""
+def _with_liveness(worker: Worker, row: Any, liveness: Liveness) -> Worker:
+    """Fill in whether a crash is detectable and, if so, whether the worker is dead or cut off."""
     if row.process_key != key_of(row.process):
         return replace(worker, evidence="release")
     if row.server_started_at is None:
         return replace(worker, evidence="pooler")
-    who = worker.name, worker.process
-    is_dead, is_cut_off = who in liveness.dead, who in liveness.cut_off
+    key = worker.name, worker.process
+    is_dead, is_cut_off = key in liveness.dead, key in liveness.cut_off
     return replace(worker, is_absent=is_dead, is_cut_off=is_cut_off, evidence="sessions")

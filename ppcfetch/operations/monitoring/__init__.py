@@ -1,4 +1,4 @@
-"""What people and programs hear who watch an installation: metrics, and news of alarms.
+"""Monitoring of an installation: Prometheus metrics and alarm notifications.
 
-Start at `metrics`.
+Start reading at `metrics`.
 """

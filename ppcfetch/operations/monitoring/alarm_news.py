@@ -1,4 +1,7 @@
-"""How operators hear of an alarm: JSON that is posted to an address, and mail."""
+"""Notify operators that an alarm has begun or ended, by log, webhook and e-mail.
+
+`Alarms` and `DatabaseAlarm` build a payload (`news`) with `news_of`, and pass it to a `Post`.
+"""
 
 import time
 from collections.abc import Callable, Mapping, Sequence
@@ -16,7 +19,7 @@ from ppcfetch.reporting.messages.chat import ChatMessage, service_of, write_body
 from ppcfetch.reporting.messages.webhook import send_json
 
 Post = Callable[[Mapping[str, object]], bool]
-"""Sends news of an alarm; returns whether it was received."""
+"""A channel that sends an alarm's payload, and returns whether it was accepted."""
 
 POST_DEADLINE = timedelta(seconds=5)
 MAIL_DEADLINE = timedelta(seconds=10)
@@ -25,7 +28,7 @@ MAIL_DEADLINE = timedelta(seconds=10)
 def news_of(
     name: str, state: str, message: str, since: datetime | None = None
 ) -> Mapping[str, object]:
-    """Return what is posted when an alarm begins or ends."""
+    """Build the JSON payload of a notification. `state` is "began" or "ended"."""
     return {
         "text": f"ppcfetch alarm {state}: {message}",
         "alarm": name,
@@ -35,7 +38,7 @@ def news_of(
 
 
 def log_alarm(name: str, state: str, message: str, **fields: object) -> None:
-    """Log `alarm.began` or `alarm.ended`, with the alarm's pool and not the reporter's."""
+    """Log `alarm.began` or `alarm.ended`, with the alarm's pool rather than this worker's."""
     pool = next((str(pool) for pool in Pool if name.endswith(f"_{pool}")), None)
     log = structlog.get_logger()
     write = log.error if state == "began" else log.info
@@ -43,22 +46,24 @@ def log_alarm(name: str, state: str, message: str, **fields: object) -> None:
 
 
 def by_all(ways: Sequence[Post], url: str | None = None) -> Post:
-    """Return what sends news in each of these ways, with the `url` of the operators' page.
+    """Combine several channels into one, adding the operators' console `url` to each payload.
 
-    If one has worked, the operators know: a broken one must not repeat the news in the others.
+    One success is enough: retrying for a broken channel would repeat the notification on the
+    others.
     """
 
     def send_all(news: Mapping[str, object]) -> bool:
-        received = [way({**news, "url": url} if url else news) for way in ways]  # all are tried
+        # A list, not a generator, so that `any` does not stop at the first success.
+        received = [post({**news, "url": url} if url else news) for post in ways]
         return any(received)
 
     return send_all
 
 
 def mail(server: MailServer, address: str, news: Mapping[str, object]) -> bool:
-    """Mail news; return whether the server took it, and log why not."""
+    """E-mail a notification; return whether the server accepted it, and log any failure."""
     text = str(news["text"])
-    # The same news sent again has the same ID, so that most servers deliver it once.
+    # A resent notification has the same Message-ID, so that most servers deliver it only once.
     name = (
         f"{news['alarm']}.{news['state']}.{datetime.fromisoformat(str(news['since'])):%Y%m%d%H%M%S}"
     )
@@ -79,7 +84,7 @@ def mail(server: MailServer, address: str, news: Mapping[str, object]) -> bool:
 
 @dataclass(slots=True)
 class AlarmWebhook:
-    """A `Post` to an address, which is left alone for as long as its Retry-After says."""
+    """A `Post` to a webhook URL that honours Retry-After. `within` is the request timeout."""
 
     address: str = field(repr=False)
     within: timedelta = POST_DEADLINE
@@ -87,7 +92,7 @@ class AlarmWebhook:
     _quiet_until: float = -inf
 
     def __call__(self, news: Mapping[str, object]) -> bool:
-        """Post news as the receiver takes it; return whether it was received, and log why not."""
+        """Post in the receiving service's format; return whether that worked, and log failures."""
         if self.now() < self._quiet_until:
             return False
         links = [("Open the operators' page", str(news["url"]))] if "url" in news else []

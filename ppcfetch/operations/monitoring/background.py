@@ -1,4 +1,4 @@
-"""What a process does for operators beside its work: in particular, the site looks for alarms."""
+"""Run periodic monitoring tasks in a background thread of the site or a worker."""
 
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -15,15 +15,16 @@ from ppcfetch.queue.postgres.sweep import take_turn
 from ppcfetch.queue.sweep import attempt
 
 MAX_GOODBYE = timedelta(seconds=5)
+"""How long shutdown waits for a background thread to finish."""
 
 
 @contextmanager
 def repeating(name: str, do: Callable[[], None], every: timedelta) -> Iterator[None]:
-    """Do something again and again in a thread of its own; errors are logged and end nothing."""
-    ending = Event()
+    """Call `do` periodically in a thread until the block exits. Errors are logged, not fatal."""
+    stop = Event()
 
     def repeat() -> None:
-        while not ending.wait(every.total_seconds()):
+        while not stop.wait(every.total_seconds()):
             attempt(name, do)
 
     thread = Thread(target=repeat, name=name, daemon=True)
@@ -31,7 +32,7 @@ def repeating(name: str, do: Callable[[], None], every: timedelta) -> Iterator[N
     try:
         yield
     finally:
-        ending.set()
+        stop.set()
         thread.join(MAX_GOODBYE.total_seconds())
 
 
@@ -43,13 +44,17 @@ def watch_without_workers(
     holder: Holder,
     turn: timedelta,
 ) -> None:
-    """Look for alarms if no worker does, one process at a time."""
+    """Evaluate the alarms from the site, if no worker is doing so in its maintenance sweep.
+
+    A lock, which `holder` takes for the duration `turn`, limits this to one process at a time.
+    `note_database` receives the database's error message, or None if the database works.
+    """
     try:
         sweeper = sweeper_turn(engine)
-        is_alone = sweeper is None or not sweeper.is_current
-        if is_alone and take_turn(engine, "alarms", holder, turn):
+        has_no_sweeper = sweeper is None or not sweeper.is_current
+        if has_no_sweeper and take_turn(engine, "alarms", holder, turn):
             alarms.watch()
-    except DatabaseUnavailable as problem:
-        note_database(str(problem))
+    except DatabaseUnavailable as error:
+        note_database(str(error))
     else:
         note_database(None)

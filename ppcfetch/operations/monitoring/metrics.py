@@ -1,7 +1,10 @@
-"""What Prometheus reads from `/metrics`.
+"""The Prometheus collector behind the site's `/metrics` endpoint.
 
-Gauges are read when they are asked for, in a time that does not depend on how many jobs wait.
-Counters come from all processes, see `shared_counts`. Labels have few values.
+Gauges are read from PostgreSQL and Redis on each scrape, at a cost that does not grow with the job
+queue. Counters are summed over all processes; see `shared_counts`. Labels have low cardinality.
+
+A pool is a job queue with its workers, and a message is a job's entry in the pool's Redis stream.
+The archive is Google's ad archive, and an egress is a route to it, such as a proxy.
 """
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -43,6 +46,7 @@ EGRESS_STATES = ("well", "slowed", "on trial", "resting")
 
 T = TypeVar("T")
 Labelled = Mapping[tuple[str, ...], int]
+"""A counter's samples, keyed by their label values."""
 Value = Callable[[PoolState], float | None]
 
 POOLS: Mapping[str, tuple[str, Value]] = {
@@ -90,9 +94,11 @@ POOLS: Mapping[str, tuple[str, Value]] = {
         lambda pool: None if pool.messages is None else pool.messages.held,
     ),
 }
-"""Gauges with the label `pool`. Those that only Redis knows are missing while it is unavailable."""
+"""The help text and getter of each per-pool gauge. Values from Redis are omitted while it is
+down."""
 
 ENDS = {"done": "done", "died": "dead", "stopped": "stopped"}
+"""Maps the final job outcomes that workers count to their exported label values."""
 REQUEUED = ("handed_back", "rested", "retried", "spilled", "waited")
 ARCHIVE_OUTCOMES = (
     "answered", "blocked", "proxy_failed", "rejected", "throttled", "unanswered", "unreadable",
@@ -107,129 +113,140 @@ DURATIONS = {
 
 @dataclass(frozen=True, slots=True)
 class Metrics(Collector):
-    """Everything that is exported."""
+    """Collects all of ppcfetch's metrics."""
 
     engine: Engine
     redis: Redis
     keys: Keys
     lease: timedelta
+    """How long a worker may hold a job without a heartbeat."""
     egresses: Sequence[str]
     alarms: Alarms
     database_facts: Callable[[], DatabaseFacts]
     every: timedelta | None = None
-    """The rhythm of watches."""
+    """The interval between automatic checks of a watched domain."""
 
     def text(self) -> bytes:
-        """Return the present values in the format of Prometheus."""
+        """Return the current values in Prometheus's text format."""
         registry = CollectorRegistry()
         registry.register(self)
         return generate_latest(registry)
 
     def describe(self) -> Sequence[Metric]:
-        """Return nothing: the names are only compared with those of other collectors."""
+        """Describe no metrics; the registry only uses this to detect clashes between collectors."""
         return ()
 
     def collect(self) -> Iterator[Metric]:
-        """Yield all metrics but those of a server that does not answer."""
-        database = _answer(lambda: self.database_facts().takes_writes)
-        redis = _answer(lambda: not refused_write(self.redis, self.keys))
-        works = {"database": bool(database), "redis": bool(redis)}
+        """Yield all metrics, except those that need an unreachable server."""
+        # True: accepts writes. False: refuses writes but may be readable. None: unreachable.
+        database_ok = _try_read(lambda: self.database_facts().takes_writes)
+        redis_ok = _try_read(lambda: not refused_write(self.redis, self.keys))
+        works = {"database": bool(database_ok), "redis": bool(redis_ok)}
         yield _gauge("server_works", "Whether a server answers and accepts writes", "server", works)
         readers = (
-            [] if database is None else [self._read_pools, self._read_alarms, self._read_watches]
+            [] if database_ok is None else [self._read_pools, self._read_alarms, self._read_watches]
         )
-        read_redis = partial(self._read_redis, has_database=database is not None)
-        readers += [] if redis is None else [read_redis, self._read_counts]
+        read_redis = partial(self._read_redis, has_database=database_ok is not None)
+        readers += [] if redis_ok is None else [read_redis, self._read_counts]
         for read in readers:
-            yield from _answer(partial(list, read())) or ()
+            yield from _try_read(partial(list, read())) or ()
 
     def _read_pools(self) -> Iterator[Metric]:
         pools = pool_states(self.engine, RedisInspector(self.redis, self.keys))
-        for name, (what, value) in POOLS.items():
-            values = {str(pool.pool): value(pool) for pool in pools}
-            yield _gauge(name, what, "pool", values)
+        for name, (help_text, get_value) in POOLS.items():
+            values = {str(pool.pool): get_value(pool) for pool in pools}
+            yield _gauge(name, help_text, "pool", values)
         with translated(), self.engine.connect() as connection:
             recovered: Labelled = {(pool,): n for pool, n in count_recoveries(connection).items()}
-        what = "Jobs that were taken over from a worker that died or fell silent"
-        yield _counter("jobs_recovered", what, ("pool",), recovered)
+        help_text = "Jobs that were taken over from a worker that died or fell silent"
+        yield _counter("jobs_recovered", help_text, ("pool",), recovered)
 
     def _read_alarms(self) -> Iterator[Metric]:
-        present = {alarm.name for alarm in self.alarms.noted()}
-        values = {name: name in present for name in self.alarms.names}
+        active = {alarm.name for alarm in self.alarms.noted()}
+        values = {name: name in active for name in self.alarms.names}
         yield _gauge("alarm", "Whether an alarm is on", "alarm", values)
 
     def _read_watches(self) -> Iterator[Metric]:
         with translated(), self.engine.connect() as connection:
             domains, _oldest = count_stopped(connection, self.every)
-        what = "Watched domains without a check for two intervals."
-        yield GaugeMetricFamily("ppcfetch_watches_stopped", what, value=domains)
+        help_text = "Watched domains without a check for two intervals."
+        yield GaugeMetricFamily("ppcfetch_watches_stopped", help_text, value=domains)
 
     def _read_redis(self, *, has_database: bool) -> Iterator[Metric]:
         inspector = RedisInspector(self.redis, self.keys)
         stranded = partial(count_stranded, self.engine, inspector, lease=self.lease)
         count = stranded if has_database else inspector.overdue
         overdue = {str(pool): count(pool, idle=self.lease) for pool in Pool}
-        what = "Messages that no worker has renewed or recovered for a lease, up to 1,000"
-        yield _gauge("messages_overdue", what, "pool", overdue)
-        states = [one.state for one in inspector.egresses(self.egresses)]
+        help_text = "Messages that no worker has renewed or recovered for a lease, up to 1,000"
+        yield _gauge("messages_overdue", help_text, "pool", overdue)
+        states = [egress.state for egress in inspector.egresses(self.egresses)]
         values = {state.replace(" ", "_"): states.count(state) for state in EGRESS_STATES}
         yield _gauge("egresses", "Ways to the archive, by how they are doing", "state", values)
 
     def _read_counts(self) -> Iterator[Metric]:
         counts = read_counts(self.redis, self.keys)
 
-        def jobs(end: str) -> Labelled:
-            return {(str(pool),): counts.get(f"jobs:{end}:{pool}", 0) for pool in Pool}
+        def job_counts(outcome: str) -> Labelled:
+            return {(str(pool),): counts.get(f"jobs:{outcome}:{pool}", 0) for pool in Pool}
 
-        finished = {(*pool, ENDS[end]): n for end in ENDS for pool, n in jobs(end).items()}
-        what = "Jobs that are done, dead or stopped at their ceiling"
-        yield _counter("jobs_finished", what, ("pool", "outcome"), finished)
-        requeued = {(*pool, end): n for end in REQUEUED for pool, n in jobs(end).items()}
-        yield _counter("jobs_requeued", "Jobs that wait again", ("pool", "reason"), requeued)
-        what = "Leases that ended before their worker could write the result"
-        yield _counter("leases_lost", what, ("pool",), jobs("lost"))
-        asked: Labelled = {
-            (one,): counts.get(f"archive_requests:{one}", 0) for one in ARCHIVE_OUTCOMES
+        finished = {
+            (*pool, ENDS[outcome]): n for outcome in ENDS for pool, n in job_counts(outcome).items()
         }
-        yield _counter("archive_requests", "Requests to the archive", ("outcome",), asked)
-        answered: Labelled = {(code,): counts.get(f"http_requests:{code}", 0) for code in CODES}
-        yield _counter("http_requests", "Requests to the site", ("code",), answered)
-        for name, what in DURATIONS.items():
-            yield _histogram(name, what, counts)
+        help_text = "Jobs that are done, dead or stopped at their ceiling"
+        yield _counter("jobs_finished", help_text, ("pool", "outcome"), finished)
+        requeued = {
+            (*pool, outcome): n for outcome in REQUEUED for pool, n in job_counts(outcome).items()
+        }
+        yield _counter("jobs_requeued", "Jobs that wait again", ("pool", "reason"), requeued)
+        help_text = "Leases that ended before their worker could write the result"
+        yield _counter("leases_lost", help_text, ("pool",), job_counts("lost"))
+        archive_requests: Labelled = {
+            (outcome,): counts.get(f"archive_requests:{outcome}", 0) for outcome in ARCHIVE_OUTCOMES
+        }
+        yield _counter(
+            "archive_requests", "Requests to the archive", ("outcome",), archive_requests
+        )
+        http_requests: Labelled = {
+            (code,): counts.get(f"http_requests:{code}", 0) for code in CODES
+        }
+        yield _counter("http_requests", "Requests to the site", ("code",), http_requests)
+        for name, help_text in DURATIONS.items():
+            yield _histogram(name, help_text, counts)
 
 
-def _answer(ask: Callable[[], T]) -> T | None:
-    """Return the answer of a server, None if there is none."""
+def _try_read(read: Callable[[], T]) -> T | None:
+    """Return the result of `read`, or None if the server fails."""
     try:
-        return ask()
+        return read()
     except PpcFetchError:
         return None
 
 
-def _seconds(length: timedelta | None, otherwise: float) -> float:
-    return otherwise if length is None else max(length, NOTHING).total_seconds()
+def _seconds(duration: timedelta | None, default: float) -> float:
+    return default if duration is None else max(duration, NOTHING).total_seconds()
 
 
-def _gauge(name: str, what: str, label: str, values: Mapping[str, float | None]) -> Metric:
-    metric = GaugeMetricFamily(f"ppcfetch_{name}", f"{what}.", labels=[label])
-    for one, value in values.items():
+def _gauge(name: str, help_text: str, label: str, values: Mapping[str, float | None]) -> Metric:
+    metric = GaugeMetricFamily(f"ppcfetch_{name}", f"{help_text}.", labels=[label])
+    for label_value, value in values.items():
         if value is not None:
-            metric.add_metric([one], float(value))
+            metric.add_metric([label_value], float(value))
     return metric
 
 
-def _counter(name: str, what: str, labels: Sequence[str], values: Labelled) -> Metric:
-    metric = CounterMetricFamily(f"ppcfetch_{name}", f"{what}.", labels=labels)
-    for one, value in values.items():
-        metric.add_metric(one, value)
+def _counter(name: str, help_text: str, labels: Sequence[str], values: Labelled) -> Metric:
+    metric = CounterMetricFamily(f"ppcfetch_{name}", f"{help_text}.", labels=labels)
+    for label_values, value in values.items():
+        metric.add_metric(label_values, value)
     return metric
 
 
-def _histogram(name: str, what: str, counts: Mapping[str, int]) -> Metric:
-    metric = HistogramMetricFamily(f"ppcfetch_{name}", f"{what}.")
+def _histogram(name: str, help_text: str, counts: Mapping[str, int]) -> Metric:
+    """Build a cumulative histogram from per-bucket counts and a sum in milliseconds."""
+    metric = HistogramMetricFamily(f"ppcfetch_{name}", f"{help_text}.")
     total, buckets = 0, []
-    for place, limit in enumerate((*BUCKETS, inf)):
-        total += counts.get(f"{name}:{place}", 0)
+    for index, limit in enumerate((*BUCKETS, inf)):
+        total += counts.get(f"{name}:{index}", 0)
         buckets.append(("+Inf" if limit == inf else str(limit), total))
     metric.add_metric([], buckets, counts.get(f"{name}:sum", 0) / 1000)
     return metric

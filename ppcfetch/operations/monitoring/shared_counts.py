@@ -1,7 +1,7 @@
-"""Add up what all processes count, in one hash in Redis.
+"""Sum the metric counters of all processes in one Redis hash.
 
-So one address tells about all machines, and workers need no port. If Redis is emptied, counting
-begins again at zero, which Prometheus expects of counters.
+The site's `/metrics` can then cover every machine, and workers need no HTTP port. If Redis is
+emptied, the counters restart at zero, which Prometheus handles.
 """
 
 from collections.abc import Iterator, Mapping
@@ -21,39 +21,39 @@ EVERY = timedelta(seconds=5)
 
 
 def share_counts(client: Redis, keys: Keys) -> None:
-    """Add what this process has counted since the last time; keep it if that fails.
+    """Flush this process's counter increments to Redis; on failure, keep them for the next flush.
 
     If only the reply was lost, some events are counted twice.
     """
-    taken = counts.take()
-    if not taken:
+    increments = counts.take()
+    if not increments:
         return
     try:
         with translated(), client.pipeline(transaction=True) as pipeline:
-            for name, number in taken.items():
+            for name, number in increments.items():
                 pipeline.hincrby(keys.counts, name, number)
             pipeline.execute()
     except StreamUnavailable:
-        counts.give_back(taken)
+        counts.give_back(increments)
 
 
 def read_counts(client: Redis, keys: Keys) -> Mapping[str, int]:
-    """Return what all processes have counted. Raises: StreamUnavailable."""
+    """Return each counter's total over all processes. Raises: StreamUnavailable."""
     with translated():
-        found = client.hgetall(keys.counts)
-    return {_text(name): int(number) for name, number in found.items()}
+        totals = client.hgetall(keys.counts)
+    return {_decode(name): int(number) for name, number in totals.items()}
 
 
 @contextmanager
 def sharing_counts(client: Redis, keys: Keys) -> Iterator[None]:
-    """Share the counts every few seconds, and once more at the end."""
-    share = partial(share_counts, client, keys)
+    """Flush the counters every few seconds during the block, and once more on exit."""
+    flush = partial(share_counts, client, keys)
     try:
-        with repeating("counts", share, EVERY):
+        with repeating("counts", flush, EVERY):
             yield
     finally:
-        share()
+        flush()
 
 
-def _text(name: bytes | str) -> str:
+def _decode(name: bytes | str) -> str:
     return name if isinstance(name, str) else name.decode()

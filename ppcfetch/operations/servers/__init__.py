@@ -1,6 +1,6 @@
-"""Whether PostgreSQL and Redis can work for us, and how to fix what does not.
+"""Diagnose PostgreSQL and Redis and suggest fixes, for `ppcfetch doctor` and health checks.
 
-Facts are read first and judged afterwards, so that each judgement can be tested without a server.
+Reading facts is separate from evaluating them, so that each rule can be tested without a server.
 """
 
 from collections.abc import Callable
@@ -68,31 +68,35 @@ def examine_servers(
     redis: Callable[[], RedisFacts],
     read_epoch: Callable[[], str],
 ) -> list[Finding]:
-    """Return what works and what does not; a server that does not answer is a finding."""
-    findings: list[Finding] = []
+    """Diagnose both servers. An unreachable server yields a diagnosis instead of an exception.
+
+    `read_epoch` returns the database's epoch, a token that Redis also holds while the two are in
+    sync.
+    """
+    diagnoses: list[Finding] = []
     epoch = None
     try:
         facts = database()
-        findings.extend(findings_of_database(facts))
+        diagnoses.extend(findings_of_database(facts))
         epoch = read_epoch() if facts.is_fit else None
     except PpcFetchError as error:
-        findings.append(_unavailable("database", error, "PPCFETCH_DATABASE_URL"))
+        diagnoses.append(_diagnose_failure("database", error, "PPCFETCH_DATABASE_URL"))
     try:
-        findings.extend(findings_of_redis(redis(), epoch=epoch))
+        diagnoses.extend(findings_of_redis(redis(), epoch=epoch))
     except PpcFetchError as error:
-        findings.append(_unavailable("redis", error, "PPCFETCH_REDIS_URL"))
-    return findings
+        diagnoses.append(_diagnose_failure("redis", error, "PPCFETCH_REDIS_URL"))
+    return diagnoses
 
 
-def _unavailable(check: str, error: PpcFetchError, setting: str) -> Finding:
+def _diagnose_failure(server: str, error: PpcFetchError, setting: str) -> Finding:
     advice = f"start it, or correct {setting}"
     if has_no_slot(error):
         advice = "raise its limit of connections, run fewer processes, or use a pooler"
-    elif check == "redis" and "CERTIFICATE_VERIFY_FAILED" in str(error):
+    elif server == "redis" and "CERTIFICATE_VERIFY_FAILED" in str(error):
         advice = (
             f"add ?ssl_ca_certs=/path/to/ca.pem to {setting}; ?ssl_cert_reqs=none also connects,"
             " but verifies nothing"
         )
     elif "FATAL:" in str(error):
         advice = f"it runs, but refuses new connections: correct {setting}, or see the server's log"
-    return bad(check, str(error), advice, away=isinstance(error, Unavailable))
+    return bad(server, str(error), advice, away=isinstance(error, Unavailable))

@@ -1,11 +1,13 @@
-"""The result of one check of a server."""
+"""Diagnoses: the results of health checks, as `ppcfetch doctor` prints them."""
 
 from dataclasses import dataclass
 from datetime import timedelta
 from enum import StrEnum
 
 MAX_OFFSET = timedelta(seconds=5)
+"""A server's clock offset causes a warning from this size on."""
 MAX_OFFSET_TO_WORK_WITH = timedelta(minutes=5)
+"""A server's clock offset is an error from this size on."""
 
 
 class Verdict(StrEnum):
@@ -18,7 +20,7 @@ class Verdict(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Finding:
-    """The result of one check."""
+    """The result of a health check: its name (`check`), severity (`verdict`) and text (`found`)."""
 
     check: str
     verdict: Verdict
@@ -26,30 +28,30 @@ class Finding:
     advice: str = ""
     """What to do, empty if there is nothing to do."""
     away: bool = False
-    """A server does not answer or refuses writes, which may pass without a change of settings."""
+    """Whether a server is unreachable or refuses writes, which may be only temporary."""
 
 
 def good(check: str, found: str) -> Finding:
-    """Return a finding about something that works."""
+    """Return a diagnosis of something that works."""
     return Finding(check, Verdict.GOOD, found)
 
 
 def warn(check: str, found: str, advice: str) -> Finding:
-    """Return a finding about something that works with disadvantages."""
+    """Return a diagnosis of something that works with disadvantages."""
     return Finding(check, Verdict.WARN, found, advice)
 
 
 def bad(check: str, found: str, advice: str, *, away: bool = False) -> Finding:
-    """Return a finding about something that does not work."""
+    """Return a diagnosis of something that does not work."""
     return Finding(check, Verdict.BAD, found, advice, away)
 
 
 def judge_clock(check: str, offset: timedelta) -> Finding:
-    """Return a finding about how far a server's clock is from ours."""
-    apart = abs(offset)
-    side = "ahead of" if offset > timedelta(0) else "behind"
-    found = f"{apart.total_seconds():.1f} s {side} ours"
-    if apart < MAX_OFFSET:
-        return good(check, found)
-    judge = warn if apart < MAX_OFFSET_TO_WORK_WITH else bad
-    return judge(check, found, "let NTP set the clocks of all machines")
+    """Diagnose a server's clock, given its time minus the local time."""
+    distance = abs(offset)
+    direction = "ahead of" if offset > timedelta(0) else "behind"
+    summary = f"{distance.total_seconds():.1f} s {direction} ours"
+    if distance < MAX_OFFSET:
+        return good(check, summary)
+    diagnose = warn if distance < MAX_OFFSET_TO_WORK_WITH else bad
+    return diagnose(check, summary, "let NTP set the clocks of all machines")

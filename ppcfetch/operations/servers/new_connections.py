@@ -1,4 +1,7 @@
-"""Whether the servers take new connections. One that a pool keeps open proves nothing."""
+"""Test that PostgreSQL and Redis accept new connections, for site and worker health checks.
+
+A pooled connection proves nothing, because it stays open when new logins are refused.
+"""
 
 import time
 from collections.abc import Callable
@@ -12,23 +15,23 @@ from ppcfetch.infrastructure.database.connection import has_no_slot
 from ppcfetch.infrastructure.database.engine import maintenance_engine, translated
 from ppcfetch.infrastructure.redis.connections import ANSWER, connect
 
-_TRUSTED_SECONDS = 20.0
+_SUCCESS_TTL_SECONDS = 20.0
 
 
 class ConnectionProbe:
-    """Opens and closes a connection, unless that has worked in the last 20 seconds."""
+    """Opens and closes a database connection, unless that has worked in the last 20 seconds."""
 
     def __init__(self, url: str, now: Callable[[], float] = time.monotonic) -> None:
         self._engine = maintenance_engine(url)
         self._now = now
-        self._worked_at = -inf
+        self._last_success_at = -inf
 
     def check(self) -> None:
-        """Raise DatabaseUnavailable if the server refuses for another reason than being full.
+        """Raise DatabaseUnavailable if connecting fails, except at the server's connection limit.
 
-        Slots become free again, and meanwhile threads share the connections that they have.
+        That limit is temporary, and meanwhile threads share the connections that are already open.
         """
-        if self._now() - self._worked_at < _TRUSTED_SECONDS:
+        if self._now() - self._last_success_at < _SUCCESS_TTL_SECONDS:
             return
         try:
             with translated():
@@ -36,11 +39,11 @@ class ConnectionProbe:
         except DatabaseUnavailable as refusal:
             if not has_no_slot(refusal):
                 raise
-        self._worked_at = self._now()
+        self._last_success_at = self._now()
 
 
 def check_redis_login(url: str) -> None:
-    """Raise StreamUnavailable if Redis refuses the password, but not if Redis is merely away."""
+    """Raise StreamUnavailable if Redis refuses the password, but not if Redis is merely down."""
     with closing(connect(url, block=ANSWER)) as clients, suppress(RedisError):
         try:
             clients.rest.ping()

@@ -1,4 +1,8 @@
-"""What PostgreSQL says about itself, and whether it can work for us."""
+"""Diagnose the PostgreSQL server, for `ppcfetch doctor` and health checks.
+
+`database_facts` reads its configuration, privileges and schema revision. `findings_of_database`
+turns those facts into diagnoses, each with a topic, a summary and advice.
+"""
 
 import re
 from collections.abc import Iterator
@@ -16,9 +20,10 @@ from ppcfetch.infrastructure.database.engine import forgotten_settings, translat
 from ppcfetch.infrastructure.database.releases import why_outdated
 from ppcfetch.operations.servers.finding import Finding, bad, good, judge_clock, warn
 
-_ENGLISH_LOCALE = re.compile(r"(C|POSIX|en|English)([-_.].*)?", re.IGNORECASE)
+_ENGLISH_LOCALE_PATTERN = re.compile(r"(C|POSIX|en|English)([-_.].*)?", re.IGNORECASE)
 
-_DATABASE = text("""
+# One row of settings and privileges. `DatabaseFacts` explains the columns.
+_SELECT_SERVER_FACTS = text("""
 SELECT current_setting('server_version') AS version, clock_timestamp() AS now,
     current_setting('fsync') = 'on' AND current_setting('synchronous_commit') <> 'off' AS durable,
     pg_is_in_recovery() AS standby, current_setting('transaction_read_only') = 'on' AS read_only,
@@ -43,39 +48,41 @@ SELECT current_setting('server_version') AS version, clock_timestamp() AS now,
 """)
 
 
-_WRITE = text("""
+_INSERT_PROBE_ROW = text("""
 INSERT INTO facts (name, value) VALUES (format('probe %s', pg_backend_pid()), '')
 """)
 
 
 @dataclass(frozen=True, slots=True)
 class DatabaseFacts:
-    """What PostgreSQL says about itself."""
+    """A snapshot of the PostgreSQL server's configuration and state."""
 
     version: str
     revision: str | None
     head: str
+    """The newest schema revision that this release knows; `revision` is the installed one."""
     offset: timedelta
-    """Its clock minus ours."""
+    """The server's time minus the local time."""
     ahead: bool
-    """A newer release has migrated the schema; this one still works, unless it is `outdated`."""
+    """Whether a newer release has migrated the schema. This release works unless `outdated`."""
     reader_role: bool
+    """Whether the read-only role `ppcfetch_reader` is usable."""
     durable: bool
     standby: bool = False
     read_only: bool = False
     forgotten: tuple[str, ...] = ()
-    """Settings that our connections asked for and did not get."""
+    """Connection settings that we set but that were lost, typically in a connection pooler."""
     hidden: tuple[str, ...] = ()
-    """Tables that everybody needs and our user may not read."""
+    """Essential tables that our database user may not read."""
     encoding: str = migrate.ENCODING
     refusal: str = ""
-    """Why it refused a row, empty if it would have taken it."""
+    """The error from a test insert; empty if there was none."""
     strangers: tuple[str, ...] = ()
-    """Roles that are not ours and have rights on accounts."""
+    """Roles outside ppcfetch that have privileges on users, sessions or subscriptions."""
     outdated: str = ""
     """Why this release is too old for the schema; empty if it is not."""
     message_locale: str = ""
-    """Its `lc_messages`; empty if the server takes the language from its environment."""
+    """The `lc_messages` setting; empty if the server takes the language from its environment."""
 
     @property
     def is_fit(self) -> bool:
@@ -84,12 +91,12 @@ class DatabaseFacts:
 
     @property
     def takes_writes(self) -> bool:
-        """Whether more than reading is possible."""
+        """Whether the server accepts writes."""
         return not (self.standby or self.read_only or self.refusal)
 
 
 def findings_of_database(facts: DatabaseFacts) -> Iterator[Finding]:
-    """Judge the database."""
+    """Yield diagnoses of write access, the schema and the clock, and of any misconfiguration."""
     name = f"PostgreSQL {facts.version}"
     if facts.standby:
         advice = "name the primary in PPCFETCH_DATABASE_URL, or promote this server"
@@ -108,8 +115,8 @@ def findings_of_database(facts: DatabaseFacts) -> Iterator[Finding]:
             f"PostgreSQL did not keep what our connections set: {', '.join(facts.forgotten)}",
             "name PostgreSQL itself or PgBouncer in PPCFETCH_DATABASE_URL, not this pooler",
         )
-    yield from _tables(facts)
-    yield _schema(facts)
+    yield from _diagnose_privileges_and_encoding(facts)
+    yield _diagnose_schema(facts)
     yield judge_clock("database clock", facts.offset)
     if not facts.durable:
         yield warn(
@@ -117,7 +124,7 @@ def findings_of_database(facts: DatabaseFacts) -> Iterator[Finding]:
             "fsync or synchronous_commit is off: a crash may lose answered requests",
             "turn both on in PostgreSQL's configuration",
         )
-    if facts.message_locale and not _ENGLISH_LOCALE.fullmatch(facts.message_locale):
+    if facts.message_locale and not _ENGLISH_LOCALE_PATTERN.fullmatch(facts.message_locale):
         yield warn(
             "database language",
             f"lc_messages is {facts.message_locale}: ppcfetch needs English messages to tell"
@@ -133,19 +140,19 @@ def findings_of_database(facts: DatabaseFacts) -> Iterator[Finding]:
         )
 
 
-def _schema(facts: DatabaseFacts) -> Finding:
+def _diagnose_schema(facts: DatabaseFacts) -> Finding:
     if facts.outdated:
         return bad("schema", facts.outdated, "install the newer release here")
     if facts.revision == facts.head:
         return good("schema", f"at the newest revision, {facts.head}")
     if facts.ahead:
-        found = f"at {facts.revision}, newer than this release, which knows {facts.head}"
-        return warn("schema", found, "finish the upgrade: replace processes of the older release")
-    found = f"at {facts.revision or 'no revision'}, but this release needs {facts.head}"
-    return bad("schema", found, "run: ppcfetch db upgrade")
+        summary = f"at {facts.revision}, newer than this release, which knows {facts.head}"
+        return warn("schema", summary, "finish the upgrade: replace processes of the older release")
+    summary = f"at {facts.revision or 'no revision'}, but this release needs {facts.head}"
+    return bad("schema", summary, "run: ppcfetch db upgrade")
 
 
-def _tables(facts: DatabaseFacts) -> Iterator[Finding]:
+def _diagnose_privileges_and_encoding(facts: DatabaseFacts) -> Iterator[Finding]:
     if facts.hidden:
         yield bad(
             "privileges",
@@ -169,18 +176,18 @@ def _tables(facts: DatabaseFacts) -> Iterator[Finding]:
 
 
 def database_facts(engine: Engine, *others: Engine) -> DatabaseFacts:
-    """Read the facts. The first engine must be allowed to write.
+    """Read the server's facts through `engine`, which must be allowed to write.
 
-    Of the others, only the settings that the server did not keep are read.
+    The `others` are only examined for lost connection settings.
     Raises: DatabaseUnavailable.
     """
-    forgotten: list[str] = []
-    for one in (engine, *others):
-        with translated(), one.connect() as connection:
-            forgotten.extend(forgotten_settings(connection))
+    lost_settings: list[str] = []
+    for probed_engine in (engine, *others):
+        with translated(), probed_engine.connect() as connection:
+            lost_settings.extend(forgotten_settings(connection))
     with translated(), engine.connect() as connection:
-        before = datetime.now(UTC)
-        row = connection.execute(_DATABASE).one()
+        local_now = datetime.now(UTC)
+        row = connection.execute(_SELECT_SERVER_FACTS).one()
         reader_role = migrate.has_reader(connection)
         revision = migrate.revision_of(connection)
         ahead = revision is not None and revision not in migrate.revisions()
@@ -191,28 +198,28 @@ def database_facts(engine: Engine, *others: Engine) -> DatabaseFacts:
         head=migrate.head(),
         ahead=ahead,
         outdated=outdated,
-        offset=row.now - before,
+        offset=row.now - local_now,
         reader_role=reader_role,
         durable=row.durable,
         standby=row.standby,
         read_only=row.read_only,
-        forgotten=tuple(dict.fromkeys(forgotten)),
+        forgotten=tuple(dict.fromkeys(lost_settings)),
         hidden=tuple(row.hidden),
         strangers=tuple(row.strangers),
         encoding=row.encoding,
         message_locale=row.message_locale,
-        refusal="" if row.standby or row.read_only else _refused_row(engine),
+        refusal="" if row.standby or row.read_only else _probe_write(engine),
     )
 
 
-def _refused_row(engine: Engine) -> str:
-    """Add a row and take it back; return why that was refused, or an empty text."""
+def _probe_write(engine: Engine) -> str:
+    """Insert a row and roll back; return the server's error, or an empty string."""
     try:
         with translated(), engine.connect() as connection:
-            connection.execute(_WRITE)
+            connection.execute(_INSERT_PROBE_ROW)
             connection.rollback()
     except DatabaseUnfit:
-        return ""  # The schema or our rights are judged apart.
+        return ""  # Problems with the schema or privileges are diagnosed separately.
     except DatabaseUnavailable as refusal:
         return str(refusal)
     return ""

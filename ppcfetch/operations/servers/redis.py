@@ -1,4 +1,11 @@
-"""What Redis says about itself, and whether it can work for us."""
+"""Diagnose the Redis server that carries the job queue, for `doctor`, health checks and alarms.
+
+`redis_facts` reads its configuration and state. `findings_of_redis` turns those facts into
+diagnoses, each with a topic, a summary and advice.
+
+The epoch is a token stored in both PostgreSQL and Redis. A mismatch means that Redis is new or has
+lost its data, that the database was restored, or that another installation uses this Redis.
+"""
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
@@ -39,7 +46,7 @@ REFUSALS = {
     FULL: "raise maxmemory, and keep the policy noeviction",
     LOADING: "wait until it has finished",
 }
-"""Why Redis refuses writes, and what to do about it."""
+"""The advice for each known reason why Redis refuses writes."""
 
 NEEDED = (
     "XADD KEY NOMKSTREAM * d 1", "XREADGROUP GROUP g c COUNT 1 STREAMS KEY >", "XPENDING KEY g",
@@ -47,27 +54,31 @@ NEEDED = (
     "XGROUP CREATECONSUMER KEY g c", "XINFO STREAM KEY", "HGET KEY d", "HDEL KEY d", "ZCARD KEY",
     "MGET KEY", "SCAN 0 MATCH KEY", "EVAL return 0",
 )  # fmt: skip
-"""Commands that change nothing where there is no key, one for each kind that we need."""
+"""A sample of each kind of command that we need, to test permissions. KEY is replaced by a key that
+does not exist, so nothing is changed."""
 
 
 @dataclass(frozen=True, slots=True)
 class RedisFacts:
-    """What Redis says about itself; version, policy and persistent are None if we may not ask."""
+    """A snapshot of the Redis server's configuration and state.
+
+    `version`, `policy` (maxmemory-policy) and `persistent` are None if we may not query them.
+    """
 
     kind: str
     version: tuple[int, ...] | None
     policy: str | None
     offset: timedelta
-    """Its clock minus ours."""
+    """The server's time minus the local time."""
     epoch: str | None = None
-    """None if it has lost its data."""
+    """The epoch stored in Redis; None if Redis has lost its data or could not be read."""
     persistent: bool | None = None
     lost: int = 0
-    """Messages held under names that no process uses."""
+    """The number of pending stream messages whose consumer has no live worker."""
     refusal: str = ""
-    """Why it refuses writes, one of REFUSALS if we know the reason."""
+    """Why Redis refuses writes (a key of `REFUSALS` if recognised); empty if it accepts them."""
     workers: int = 0
-    """How many are alive."""
+    """The number of live workers."""
     denied: tuple[str, ...] = ()
     """Commands that we need and our user may not send."""
     memory_used: float | None = None
@@ -76,21 +87,21 @@ class RedisFacts:
 
 
 def findings_of_redis(facts: RedisFacts, *, epoch: str | None) -> Iterator[Finding]:
-    """Judge Redis; epoch is the database's value, None if the database did not answer."""
-    yield _server(facts)
+    """Yield the diagnoses of Redis. `epoch` is the database's epoch, or None if unavailable."""
+    yield _diagnose_server(facts)
     if facts.denied:
         yield bad(
             "commands",
             f"our user may not send {', '.join(facts.denied)}",
             "allow them with ACL SETUSER; ppcfetch db grant prints the whole line",
         )
-    yield _eviction(facts.policy)
+    yield _diagnose_eviction(facts.policy)
     if facts.is_cluster:
-        found = "this Redis is part of a cluster: work stops if our slot moves to another node"
-        yield warn("cluster", found, "use a single server, or Sentinel")
+        summary = "this Redis is part of a cluster: work stops if our slot moves to another node"
+        yield warn("cluster", summary, "use a single server, or Sentinel")
     if not facts.refusal and (facts.memory_used or 0) > MAX_MEMORY_USED:
-        found = f"{facts.memory_used:.0%} of maxmemory is used; a full Redis refuses writes"
-        yield warn("memory", found, REFUSALS[FULL])
+        summary = f"{facts.memory_used:.0%} of maxmemory is used; a full Redis refuses writes"
+        yield warn("memory", summary, REFUSALS[FULL])
     yield judge_clock("redis clock", facts.offset)
     if facts.persistent is False:
         yield warn(
@@ -105,23 +116,23 @@ def findings_of_redis(facts: RedisFacts, *, epoch: str | None) -> Iterator[Findi
             "nothing, if a worker of that pool is running: it takes them over within a lease",
         )
     if not facts.refusal and epoch is not None and facts.epoch != epoch:
-        yield _epoch(facts)
+        yield _diagnose_epoch_mismatch(facts)
 
 
-def _eviction(policy: str | None) -> Finding:
+def _diagnose_eviction(policy: str | None) -> Finding:
     if policy is None:
         advice = "make sure that maxmemory-policy is noeviction"
         return warn("eviction", "our user may not see the policy of Redis", advice)
-    found, advice = f"maxmemory-policy is {policy}", "set maxmemory-policy noeviction"
+    summary, advice = f"maxmemory-policy is {policy}", "set maxmemory-policy noeviction"
     if policy == "noeviction":
-        return good("eviction", found)
+        return good("eviction", summary)
     if policy.startswith("volatile-"):
         risk = "jobs are safe, but a full Redis forgets rate limits and which workers are alive"
-        return warn("eviction", f"{found}: {risk}", f"keep its memory from filling, or {advice}")
-    return bad("eviction", f"{found}: Redis may delete the stream", advice)
+        return warn("eviction", f"{summary}: {risk}", f"keep its memory from filling, or {advice}")
+    return bad("eviction", f"{summary}: Redis may delete the stream", advice)
 
 
-def _epoch(facts: RedisFacts) -> Finding:
+def _diagnose_epoch_mismatch(facts: RedisFacts) -> Finding:
     if facts.epoch and facts.workers:
         return bad(
             "epoch",
@@ -137,68 +148,72 @@ def _epoch(facts: RedisFacts) -> Finding:
     )
 
 
-def _server(facts: RedisFacts) -> Finding:
+def _diagnose_server(facts: RedisFacts) -> Finding:
     version = facts.version and ".".join(map(str, facts.version))
     name = f"{facts.kind} {version}" if version else facts.kind
     if facts.refusal:
         advice = REFUSALS.get(facts.refusal, "correct what it names, then run this again")
         return bad("redis", f"{name} {facts.refusal}", advice, away=True)
     if not facts.version:
-        found = f"{name} accepts writes; its version is unknown, because our user may not run INFO"
-        return warn("redis", found, "make sure that it is Redis 6.2 or newer, or Valkey")
+        summary = (
+            f"{name} accepts writes; its version is unknown, because our user may not run INFO"
+        )
+        return warn("redis", summary, "make sure that it is Redis 6.2 or newer, or Valkey")
     if facts.version < OLDEST_REDIS:
         return bad("redis", f"{name} is too old", "use Redis 6.2 or newer, or Valkey")
     return good("redis", f"{name} answers and accepts writes")
 
 
 def redis_facts(client: Redis, keys: Keys) -> RedisFacts:
-    """Read the facts. Raises: StreamUnavailable."""
+    """Read the server's configuration and state. Raises: StreamUnavailable."""
     refusal = refused_write(client, keys)
-    info = _allowed(client, "INFO") or {}
+    info = _run_if_allowed(client, "INFO") or {}
     if "sentinel" in {info.get("redis_mode"), info.get("server_mode")}:
         raise ConfigurationError("this is a sentinel: write redis+sentinel://HOST:PORT/NAME")
     if info.get("role") == "slave":
-        refusal = REPLICA  # One that is not read-only takes writes, but loses them.
+        refusal = REPLICA  # A writable replica accepts writes, but loses them.
     version = str(info.get("valkey_version") or info.get("redis_version") or "")
-    saves = _allowed(client, "CONFIG", "GET", "save")
-    persistent = None if saves is None else any(saves[1:]) or bool(info.get("aof_enabled"))
+    save_config = _run_if_allowed(client, "CONFIG", "GET", "save")
+    persistent = (
+        None if save_config is None else any(save_config[1:]) or bool(info.get("aof_enabled"))
+    )
     with translated_redis():
         seconds, microseconds = (int(part) for part in command(client, "TIME"))
-    theirs = datetime.fromtimestamp(seconds, UTC) + timedelta(microseconds=microseconds)
+    server_now = datetime.fromtimestamp(seconds, UTC) + timedelta(microseconds=microseconds)
     facts = RedisFacts(
         kind="Valkey" if "valkey_version" in info else "Redis",
         version=tuple(map(int, filter(str.isdigit, version.split(".")))) or None,
         policy=info.get("maxmemory_policy"),
-        offset=theirs - datetime.now(UTC),
+        offset=server_now - datetime.now(UTC),
         persistent=persistent,
         refusal=refusal,
-        denied=tuple(_denied(client, keys)),
-        memory_used=_memory_used(info),
+        denied=tuple(_denied_commands(client, keys)),
+        memory_used=_memory_fraction(info),
         is_cluster=bool(info.get("cluster_enabled")),
     )
     if refusal or facts.denied:  # A replica or a server that is loading may refuse even to be read.
         return facts
-    names = RedisInspector(client, keys).consumers()
-    lost = sum(one.held for one in names if one.owner is None)
-    alive = sum(one.owner is not None for one in names)
+    consumers = RedisInspector(client, keys).consumers()
+    abandoned = sum(consumer.held for consumer in consumers if consumer.owner is None)
+    worker_count = sum(consumer.owner is not None for consumer in consumers)
     epoch = RedisStreamMaintenance(client, keys).epoch()
-    return replace(facts, epoch=epoch, lost=lost, workers=alive)
+    return replace(facts, epoch=epoch, lost=abandoned, workers=worker_count)
 
 
 def memory_used(client: Redis) -> float | None:
-    """Return the fraction of maxmemory in use, None without a limit or if we may not ask.
+    """Return the fraction of maxmemory in use, or None if unlimited or INFO is not permitted.
 
     Raises: StreamUnavailable.
     """
-    return _memory_used(_allowed(client, "INFO", "memory") or {})
+    return _memory_fraction(_run_if_allowed(client, "INFO", "memory") or {})
 
 
-def _memory_used(info: Mapping[str, Any]) -> float | None:
+def _memory_fraction(info: Mapping[str, Any]) -> float | None:
     return info["used_memory"] / info["maxmemory"] if info.get("maxmemory") else None
 
 
 def refused_write(client: Redis, keys: Keys) -> str:
-    """Write a key that expires at once; return why Redis refused it, or an empty text.
+    """Write a short-lived test key; return why Redis refused it, or an empty string.
 
     Raises: StreamUnavailable if there is no answer.
     """
@@ -224,10 +239,10 @@ def require_writes(client: Redis, keys: Keys) -> None:
         raise StreamUnavailable(f"Redis {refusal}")
 
 
-def _denied(client: Redis, keys: Keys) -> Iterator[str]:
+def _denied_commands(client: Redis, keys: Keys) -> Iterator[str]:
     """Yield the commands that our user may not send."""
-    for words in NEEDED:
-        name, *arguments = words.replace("KEY", keys.absent).split()
+    for template in NEEDED:
+        name, *arguments = template.replace("KEY", keys.absent).split()
         if name == "EVAL":
             arguments = ["return 0", "0"]
         with translated_redis():
@@ -236,13 +251,13 @@ def _denied(client: Redis, keys: Keys) -> Iterator[str]:
             except NoPermissionError:
                 yield name
             except ResponseError:
-                continue  # there is no such stream
+                continue  # The command is permitted; only the stream is missing.
 
 
-def _allowed(client: Redis, *words: str) -> Any:
+def _run_if_allowed(client: Redis, *arguments: str) -> Any:
     """Return the reply to a command, None if our user may not send it."""
     with translated_redis():
         try:
-            return command(client, *words)
+            return command(client, *arguments)
         except ResponseError:
             return None
