@@ -1,4 +1,4 @@
-"""What is stored about domains, advertisers and ads, as pages and commands read it.
+"""Read-only queries on the stored domains, advertisers and ads, for the site and the CLI.
 
-Start at `reader`.
+Start at `reader`, the entry point. `views` defines the query and result types.
 """

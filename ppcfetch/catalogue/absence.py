@@ -1,7 +1,8 @@
-"""When ads were found not to be shown in a country or on a platform.
+"""Count the ads that a country or platform filter excludes, and say how old that knowledge is.
 
-A look-up lists the ads that were shown there at any time. So a "yes" stays true, but a "no" holds
-only for the day of the look-up.
+A placement is a country or platform, such as `DE` or `youtube`. Searching Google's ad archive by
+placement lists the ads that were ever shown there. So "shown in Germany" stays true, but "not shown
+in Germany" is only known up to the day of the search.
 """
 
 from sqlalchemy import Connection, text
@@ -20,7 +21,7 @@ from ppcfetch.catalogue.words import count_ads
 from ppcfetch.days import archive_day
 from ppcfetch.words import _, day
 
-_ABSENT = f"""
+_COUNT_ABSENT_ADS = f"""
 SELECT count(*) AS ads, CASE WHEN count(at) = count(*) THEN min(at) END AS oldest,
     bool_or((at > now() - CAST(:fresh AS interval)) IS NOT true) AS can_ask_again
 FROM (
@@ -36,20 +37,28 @@ FROM (
 
 
 def read_absences(connection: Connection, query: DomainQuery, as_of: AsOf) -> tuple[Absence, ...]:
-    """Return the ads that a query's country and its platform rule out, where there are any."""
+    """Count the ads known to be absent from the query's country and platform, omitting zeros."""
     absences = []
     for placement in filter(None, (query.country, query.platform)):
-        chosen, values = conditions_of(query, as_of)
-        answering = [str(placement)] if is_platform(placement) else [placement, ALL_COUNTRIES]
-        values |= {"placement": placement, "answering": answering, "fresh": ASK_AGAIN_AFTER}
-        found = connection.execute(text(_ABSENT.format(chosen=chosen)), values).one()
-        if found.ads:
-            absences.append(Absence(placement, found.ads, found.oldest, found.can_ask_again))
+        conditions, parameters = conditions_of(query, as_of)
+        covering_searches = (
+            [str(placement)] if is_platform(placement) else [placement, ALL_COUNTRIES]
+        )
+        parameters |= {
+            "placement": placement,
+            "answering": covering_searches,
+            "fresh": ASK_AGAIN_AFTER,
+        }
+        row = connection.execute(
+            text(_COUNT_ABSENT_ADS.format(chosen=conditions)), parameters
+        ).one()
+        if row.ads:
+            absences.append(Absence(placement, row.ads, row.oldest, row.can_ask_again))
     return tuple(absences)
 
 
 def describe_absence(absence: Absence) -> str:
-    """Return a sentence with the day up to which the ads are known not to have been shown there."""
+    """Return a sentence such as "3 ads had not been shown in Germany by <date>"."""
     if is_platform(absence.placement):
         where = _("on {}").format(PLATFORM_NAMES[absence.placement])
     else:

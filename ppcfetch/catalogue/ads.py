@@ -1,12 +1,13 @@
-"""Lists of ads. A page costs the same, however many ads the domain has.
+"""Paginate a domain's stored ads. A page costs the same, however many ads the domain has.
 
-The indexes keep formats apart, newest first and unknown dates last. From the page token on, a few
-rows are read for each format, known and unknown dates apart, and then merged. So no filter reads
-ads that it does not show. If an advertiser has few of the domain's ads, they are collected first;
-otherwise the same indexes find them quickly. So are the ads of a platform.
+The indexes sort each ad format separately, newest first and undated ads last. Starting at the page
+token, a query reads a few dated and a few undated rows per format and merges them, so filters do
+not scan ads that they discard. The ads of a platform, or of an advertiser with few of the domain's
+ads, are collected into a temporary set first; a large advertiser's ads use the indexes directly.
 
-A period limits one date through the index, and the other row by row. So a page ends at a *horizon*,
-the day on which it has passed enough ads, even if it is not full.
+A period filter limits one date through the index, but must test the other row by row. To bound that
+work, a page ends at a *horizon*, the day by which it has scanned enough ads, even if it is not
+full.
 """
 
 import base64
@@ -42,27 +43,27 @@ from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.infrastructure.database.rows import as_named_tuple, as_named_tuples
 
 FEW = 50_000
-"""Up to this many ads of one advertiser are collected and sorted for a list."""
+"""An advertiser's ads are collected and sorted without the indexes only up to this number."""
 
 _MAX_DOMAINS = 100
-"""Domains that are listed for one ad. Usually there is only one."""
+"""At most this many domains are listed for one ad. Usually there is only one."""
 
-_parsed = cache(text)
+_cached_text = cache(text)
 
 MAX_TOKEN_LENGTH = 400
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 _MICROSECOND = timedelta(microseconds=1)
-_ID = re.compile(r"[\x21-\x7e]{1,64}")
-_FIRST_ID = "!"
-_PARTS = 4
-_UNREAD = Content()
+_ID_PATTERN = re.compile(r"[\x21-\x7e]{1,64}")
+_LOWEST_ID = "!"
+_TOKEN_PART_COUNT = 4
+_UNREAD_CONTENT = Content()
 
 AD = """
 kept.domain, kept.advertiser_id, kept.creative_id, kept.format, kept.first_shown, kept.last_shown,
 kept.days_shown, kept.preview_kind, kept.preview_url, kept.preview_width, kept.preview_height,
 kept.first_fetch_id, kept.last_fetch_id, kept.changed_fetch_id
 """
-"""The columns of the ads called `kept` that `stored_ad` reads."""
+"""The columns of `ads`, under the alias `kept`, that `stored_ad` needs."""
 
 CONTENT = """
 said.state, said.problem, said.source, said.headline, said.description, said.display_url,
@@ -70,9 +71,9 @@ said.business, said.call_to_action, said.sitelinks, said.landing_url, said.langu
 said.look, said.wording, said.countries, said.platforms, said.looked_up, said.picture_text,
 said.read_by, said.unread, seen.hash, seen.width, seen.height
 """
-"""Columns that `stored_ad` reads, with the joins of `WITH_CONTENT`."""
+"""The text and picture columns that `stored_ad` needs. They require `WITH_CONTENT`."""
 
-# One by one, since the planner cannot know that only a few ads are kept.
+# OFFSET 0 forces one index look-up per ad, because the planner cannot know that `kept` is small.
 WITH_CONTENT = """
 LEFT JOIN LATERAL (
     SELECT * FROM ad_content
@@ -84,9 +85,11 @@ LEFT JOIN LATERAL (
     SELECT hash, width, height FROM pictures WHERE hash = said.picture OFFSET 0
 ) seen ON true
 """
-"""Joins the ads called `kept` with what they say and look like."""
+"""Joins the ads in `kept` to their text (alias `said`) and their picture (alias `seen`)."""
 
-_OLDER = """
+# One row per ad that follows the page token (:shown, :after, :creative). {shown} is the sort
+# column.
+_SELECT_OLDER_ADS = """
 SELECT kept.*, advertisers.name, {content} FROM (
     SELECT found.* FROM unnest(CAST(:formats AS smallint[])) AS wanted (format)
     CROSS JOIN LATERAL (
@@ -110,9 +113,10 @@ SELECT kept.*, advertisers.name, {content} FROM (
 ORDER BY {shown} DESC NULLS LAST, kept.advertiser_id, kept.creative_id
 """
 
-_UNREAD_OR_YOUNG = "WHERE coalesce(state, 'waiting') = 'waiting' OR first_shown >= :young_from"
+_UNREAD_OR_YOUNG_SQL = "WHERE coalesce(state, 'waiting') = 'waiting' OR first_shown >= :young_from"
 
-_NEWER = """
+# One row per ad that directly precedes the page token, also newest first.
+_SELECT_NEWER_ADS = """
 SELECT kept.*, advertisers.name, {content} FROM (
     SELECT found.* FROM unnest(CAST(:formats AS smallint[])) AS wanted (format)
     CROSS JOIN LATERAL (
@@ -136,13 +140,13 @@ SELECT kept.*, advertisers.name, {content} FROM (
 ORDER BY {shown} DESC NULLS LAST, kept.advertiser_id, kept.creative_id
 """
 
-_COLLECTED = """
+_ADVERTISER_ADS_SQL = """
 WITH mine AS MATERIALIZED (
     SELECT * FROM ads WHERE domain = :domain AND advertiser_id = :advertiser
 )
 """
 
-_ON_PLATFORM = """
+_PLATFORM_ADS_SQL = """
 WITH mine AS MATERIALIZED (
     SELECT ad.* FROM ad_content content CROSS JOIN LATERAL (
         SELECT * FROM ads
@@ -154,15 +158,16 @@ WITH mine AS MATERIALIZED (
 )
 """
 
-# An advertiser with most of the ads is found sooner among all of them.
-_IS_RARE = planned_once("""
+# If an advertiser has most of the domain's ads, scanning the domain's index is faster.
+_SELECT_IS_SMALL_ADVERTISER = planned_once("""
 SELECT held.ads <= least(:few, domains.ads - held.ads)
 FROM domain_advertisers held JOIN domains USING (domain)
 WHERE domain = :domain AND advertiser_id = :advertiser
 """)
 
-# Of whole days, so that it is always within the span. A direction of -1 goes back in time.
-_HORIZON = text(f"""
+# The day by which a scan has passed :most ads; a :direction of -1 goes back in time. Only whole
+# days count, so that the result is always inside the range.
+_SELECT_HORIZON = text(f"""
 SELECT day FROM (
     SELECT day, sum(sum(CASE WHEN :is_first THEN started ELSE ended END))
         OVER (ORDER BY (day - date 'epoch') * :direction) AS passed
@@ -175,7 +180,7 @@ SELECT day FROM (
 WHERE passed > :most ORDER BY passed, (day - date 'epoch') * :direction LIMIT 1
 """)  # noqa: S608 -- our own text
 
-_SIGHTINGS = planned_once(f"""
+_SELECT_AD_PER_DOMAIN = planned_once(f"""
 SELECT {AD}, advertisers.name, {CONTENT} FROM (
     SELECT * FROM ads WHERE advertiser_id = :advertiser AND creative_id = :creative
     ORDER BY domain LIMIT :count
@@ -187,7 +192,7 @@ ORDER BY kept.domain
 
 @dataclass(frozen=True, slots=True)
 class PageToken:
-    """Where a list of ads continues: the position of one ad in an order."""
+    """A pagination cursor: the sort key of the ad at which a listing continues."""
 
     sort: AdSort
     shown: datetime | None
@@ -204,22 +209,22 @@ class PageToken:
 
 
 @dataclass(frozen=True, slots=True)
-class _Span:
-    """The part of an index that is read."""
+class _DateRange:
+    """The range of the sort column to scan, and whether to add ads that lack that date."""
 
     since: datetime | None
-    """Not included."""
+    """This bound is exclusive."""
     until: datetime | None
     with_undated: bool
 
 
 def read_page_token(text: str | None, sort: AdSort) -> PageToken | None:
-    """Return the token that a text stands for, or None if it is not one of this order."""
+    """Decode a page token. Return None if it is missing, invalid or for another sort order."""
     if text is None or len(text) > MAX_TOKEN_LENGTH or not text.isascii():
         return None
     try:
         parts = json.loads(base64.b64decode(text + "=" * (-len(text) % 4), b"-_", validate=True))
-        return _token_of(parts, sort)
+        return _token_from_json(parts, sort)
     except (binascii.Error, ValueError, OverflowError, RecursionError):
         return None
 
@@ -234,32 +239,34 @@ def list_ads(
 ) -> AdList:
     """Return one page of ads. An invalid page token is ignored.
 
-    The ads of an advertiser with at most `few` ads in the domain are collected first. A page of a
-    period ends after about `looked_at` ads, so it may be short or empty although another follows.
+    The ads of an advertiser with at most `few` ads in the domain are collected first. With a
+    period, only about `looked_at` ads are scanned, so even a short or empty page may have a next.
     """
-    collect = _is_rare(connection, query, few)
-    read = partial(_read, connection, query, collect=collect, count=limit + 1)
+    collect = _is_small_advertiser(connection, query, few)
+    read = partial(_read_rows, connection, query, collect=collect, count=limit + 1)
     before = None if query.after else read_page_token(query.before, query.sort)
     if before is not None:
-        until = None if collect else _horizon(connection, query, before, looked_at, direction=1)
-        rows = read(_NEWER, before, span=_span(query, until=until))
+        until = (
+            None if collect else _find_horizon(connection, query, before, looked_at, direction=1)
+        )
+        rows = read(_SELECT_NEWER_ADS, before, span=_date_range(query, until=until))
         if len(rows) > limit:
-            kept = rows[1:]
-            return _list(kept, query.sort, newer=kept[0], older=kept[-1])
+            page_rows = rows[1:]
+            return _build_page(page_rows, query.sort, newer=page_rows[0], older=page_rows[-1])
         # Less than a page is left before the token: return the whole first page.
     after = read_page_token(query.after, query.sort)
-    since = None if collect else _horizon(connection, query, after, looked_at, direction=-1)
-    rows = read(_OLDER, after, span=_span(query, since=since))
-    kept = rows[:limit]
-    found = _list(
-        kept,
+    since = None if collect else _find_horizon(connection, query, after, looked_at, direction=-1)
+    rows = read(_SELECT_OLDER_ADS, after, span=_date_range(query, since=since))
+    page_rows = rows[:limit]
+    page = _build_page(
+        page_rows,
         query.sort,
-        newer=kept[0] if kept and after is not None else None,
-        older=kept[-1] if len(rows) > limit else None,
+        newer=page_rows[0] if page_rows and after is not None else None,
+        older=page_rows[-1] if len(rows) > limit else None,
     )
-    if since is None or found.older:
-        return found
-    return replace(found, older=PageToken(query.sort, since, _FIRST_ID, _FIRST_ID).encoded())
+    if since is None or page.older:
+        return page
+    return replace(page, older=PageToken(query.sort, since, _LOWEST_ID, _LOWEST_ID).encoded())
 
 
 def newest_ads(
@@ -270,20 +277,20 @@ def newest_ads(
     before: datetime | None = None,
     few: int = FEW,
 ) -> Sequence[StoredAd]:
-    """Return the newest ads in the order of the query, from a moment backwards."""
+    """Return up to `count` ads in the query's order, going back from `before` if given."""
     start = None if before is None else PageToken(query.sort, before, "", "")
-    collect = _is_rare(connection, query, few)
-    rows = _read(connection, query, _OLDER, start, collect=collect, count=count)
+    collect = _is_small_advertiser(connection, query, few)
+    rows = _read_rows(connection, query, _SELECT_OLDER_ADS, start, collect=collect, count=count)
     return stored_ads(rows)
 
 
 def unread_or_young_ads(
     connection: Connection, query: AdQuery, count: int, young_from: datetime
 ) -> Sequence[StoredAd]:
-    """Return those of `newest_ads` that were not read yet, or first shown from a moment on."""
-    collect = _is_rare(connection, query, FEW)
-    statement = _OLDER.replace("{with_content}", "{with_content}" + _UNREAD_OR_YOUNG)
-    rows = _read(
+    """Filter `newest_ads` to ads whose content is unread or that began since `young_from`."""
+    collect = _is_small_advertiser(connection, query, FEW)
+    statement = _SELECT_OLDER_ADS.replace("{with_content}", "{with_content}" + _UNREAD_OR_YOUNG_SQL)
+    rows = _read_rows(
         connection, query, statement, None, collect=collect, count=count, young_from=young_from
     )
     return stored_ads(rows)
@@ -291,51 +298,57 @@ def unread_or_young_ads(
 
 def one_ad(connection: Connection, advertiser_id: str, creative_id: str) -> Sequence[StoredAd]:
     """Return an ad, once for each domain that it leads to. Raises: NotFound."""
-    values = {"advertiser": advertiser_id, "creative": creative_id, "count": _MAX_DOMAINS}
-    rows = connection.execute(_SIGHTINGS, values).all()
+    parameters = {"advertiser": advertiser_id, "creative": creative_id, "count": _MAX_DOMAINS}
+    rows = connection.execute(_SELECT_AD_PER_DOMAIN, parameters).all()
     if not rows:
         raise NotFound(f"there is no ad {creative_id} of advertiser {advertiser_id} here")
     return tuple(map(stored_ad, rows))
 
 
-def _span(query: AdQuery, *, since: datetime | None = None, until: datetime | None = None) -> _Span:
-    """Return where the ads of a query are in its order; `since` and `until` are horizons."""
+def _date_range(
+    query: AdQuery, *, since: datetime | None = None, until: datetime | None = None
+) -> _DateRange:
+    """Return the range of sort dates that the query covers; `since` and `until` are horizons."""
     bounds, period = query.bounds, query.period
     if query.sort is AdSort.FIRST_SHOWN:
         since = since or bounds.first_after
-        return _Span(since, until or period.end, with_undated=since is None)
+        return _DateRange(since, until or period.end, with_undated=since is None)
     since = since or bounds.last_after
-    latest = max(filter(None, [since, period.start and period.start - _MICROSECOND]), default=None)
-    return _Span(latest, until or bounds.last_until, with_undated=since is None)
+    lower_bound = max(
+        filter(None, [since, period.start and period.start - _MICROSECOND]), default=None
+    )
+    return _DateRange(lower_bound, until or bounds.last_until, with_undated=since is None)
 
 
-def _horizon(
-    connection: Connection, query: AdQuery, token: PageToken | None, most: int, *, direction: int
+def _find_horizon(
+    connection: Connection, query: AdQuery, token: PageToken | None, max_ads: int, *, direction: int
 ) -> datetime | None:
-    """Return where a page has passed `most` ads, or None if it needs no such limit."""
-    is_first = query.sort is AdSort.FIRST_SHOWN
-    if query.platform or not (query.period.first if is_first else query.period.last):
+    """Return the time at which a scan has passed `max_ads` ads, or None if no limit is needed."""
+    by_first_shown = query.sort is AdSort.FIRST_SHOWN
+    if query.platform or not (query.period.first if by_first_shown else query.period.last):
         return None
-    span, shown = _span(query), token and token.shown
-    if direction < 0 and token and not shown:
+    span, token_date = _date_range(query), token and token.shown
+    if direction < 0 and token and not token_date:
         return None
-    since, until = (span.since, shown or span.until) if direction < 0 else (shown, span.until)
-    values = {
+    since, until = (
+        (span.since, token_date or span.until) if direction < 0 else (token_date, span.until)
+    )
+    parameters = {
         "domain": query.domain.name,
         "advertiser": query.advertiser_id or "",
-        "is_first": is_first,
+        "is_first": by_first_shown,
         "since": since or "-infinity",
         "until": until or "infinity",
         "direction": direction,
-        "most": most,
+        "most": max_ads,
     }
-    day: date | None = connection.scalar(_HORIZON, values)
+    day: date | None = connection.scalar(_SELECT_HORIZON, parameters)
     if day is None:
         return None
     return start_of(day) - _MICROSECOND if direction < 0 else end_of(day)
 
 
-def _read(
+def _read_rows(
     connection: Connection,
     query: AdQuery,
     statement: str,
@@ -343,18 +356,19 @@ def _read(
     *,
     collect: bool,
     count: int,
-    span: _Span | None = None,
-    **more: object,
+    span: _DateRange | None = None,
+    **extra_parameters: object,
 ) -> Sequence[Row[Any]]:
-    span = span or _span(query)
+    """Fill in and run a listing statement. `collect` gathers the advertiser's ads first."""
+    span = span or _date_range(query)
     period, until = query.period, span.until or "infinity"
-    values = {
+    parameters = {
         "domain": query.domain.name,
         "advertiser": query.advertiser_id,
         "formats": sorted(FORMATS) if query.format is None else [FORMAT_CODES[query.format]],
         "count": count,
-        **more,
-        # Without a token everything follows; after one without a date, only ads without a date.
+        **extra_parameters,
+        # Without a token, all ads qualify. After an undated token, only undated ads do.
         "dated": token is None or token.shown is not None,
         "shown": until if token is None else token.shown or "-infinity",
         "since": span.since or "-infinity",
@@ -365,54 +379,54 @@ def _read(
         "after": token.advertiser_id if token else "",
         "creative": token.creative_id if token else "",
     }
-    collected = _ON_PLATFORM if query.platform else _COLLECTED if collect else ""
-    chosen = "true" if query.advertiser_id is None else "advertiser_id = :advertiser"
+    with_clause = _PLATFORM_ADS_SQL if query.platform else _ADVERTISER_ADS_SQL if collect else ""
+    conditions = "true" if query.advertiser_id is None else "advertiser_id = :advertiser"
     if listing := query.bounds.listing:
-        chosen, values = f"{chosen} AND {IS_LISTED}", values | listing.values
-    read = statement.format(
-        source="mine" if collected else "ads",
-        chosen=f"{chosen} AND {OVERLAPS}" if period else chosen,
+        conditions, parameters = f"{conditions} AND {IS_LISTED}", parameters | listing.values
+    select = statement.format(
+        source="mine" if with_clause else "ads",
+        chosen=f"{conditions} AND {OVERLAPS}" if period else conditions,
         shown=query.sort.value,
         content=CONTENT,
         with_content=WITH_CONTENT,
     )
-    return connection.execute(_parsed(collected + read), values).all()
+    return connection.execute(_cached_text(with_clause + select), parameters).all()
 
 
-def _is_rare(connection: Connection, query: AdQuery, few: int) -> bool:
-    """Return whether the advertiser that is asked for has few of the domain's ads."""
+def _is_small_advertiser(connection: Connection, query: AdQuery, few: int) -> bool:
+    """Return whether the query's advertiser has at most `few` ads and half of the domain's."""
     if query.advertiser_id is None:
         return False
-    values = {"domain": query.domain.name, "advertiser": query.advertiser_id, "few": few}
-    return connection.scalar(_IS_RARE, values) is not False
+    parameters = {"domain": query.domain.name, "advertiser": query.advertiser_id, "few": few}
+    return connection.scalar(_SELECT_IS_SMALL_ADVERTISER, parameters) is not False
 
 
-def _list(
+def _build_page(
     rows: Sequence[Row[Any]], sort: AdSort, *, newer: Row[Any] | None, older: Row[Any] | None
 ) -> AdList:
     return AdList(
         ads=tuple(stored_ads(rows)),
-        older=None if older is None else _token(older, sort),
-        newer=None if newer is None else _token(newer, sort),
+        older=None if older is None else _encode_token(older, sort),
+        newer=None if newer is None else _encode_token(newer, sort),
     )
 
 
-def _token(row: Row[Any], sort: AdSort) -> str:
+def _encode_token(row: Row[Any], sort: AdSort) -> str:
     shown = row.last_shown if sort is AdSort.LAST_SHOWN else row.first_shown
     return PageToken(sort, shown, row.advertiser_id, row.creative_id).encoded()
 
 
 def stored_ad(row: Row[Any]) -> StoredAd:
-    """Return the ad in a row that has the columns of `ads`, its advertiser's name and `CONTENT`."""
-    return _stored_ad(as_named_tuple(row))
+    """Build an ad from a row with `AD`, `CONTENT` and the advertiser's name."""
+    return _ad_from_row(as_named_tuple(row))
 
 
 def stored_ads(rows: Sequence[Row[Any]]) -> list[StoredAd]:
-    """Return the ads in the rows of one result, which has the columns that `stored_ad` needs."""
-    return list(map(_stored_ad, as_named_tuples(rows)))
+    """Apply `stored_ad` to rows that all come from the same statement."""
+    return list(map(_ad_from_row, as_named_tuples(rows)))
 
 
-def _stored_ad(row: Row[Any]) -> StoredAd:
+def _ad_from_row(row: Row[Any]) -> StoredAd:
     preview = PREVIEWS.get(row.preview_kind, PreviewKind.NONE)
     return StoredAd(
         domain=DomainName(row.domain),
@@ -429,11 +443,11 @@ def _stored_ad(row: Row[Any]) -> StoredAd:
         first_fetch_id=row.first_fetch_id,
         last_fetch_id=row.last_fetch_id,
         changed_fetch_id=row.changed_fetch_id,
-        content=_content(row) if row.state else _UNREAD,
+        content=_content_from_row(row) if row.state else _UNREAD_CONTENT,
     )
 
 
-def _content(row: Row[Any]) -> Content:
+def _content_from_row(row: Row[Any]) -> Content:
     return Content(
         state=ContentState(row.state),
         problem=row.problem,
@@ -461,8 +475,8 @@ def _content(row: Row[Any]) -> Content:
     )
 
 
-def _token_of(parts: object, sort: AdSort) -> PageToken | None:
-    if not isinstance(parts, list) or len(parts) != _PARTS or parts[0] != sort.value:
+def _token_from_json(parts: object, sort: AdSort) -> PageToken | None:
+    if not isinstance(parts, list) or len(parts) != _TOKEN_PART_COUNT or parts[0] != sort.value:
         return None
     _, shown, advertiser, creative = parts
     if not (_is_id(advertiser) and _is_id(creative)):
@@ -475,4 +489,4 @@ def _token_of(parts: object, sort: AdSort) -> PageToken | None:
 
 
 def _is_id(value: object) -> bool:
-    return isinstance(value, str) and _ID.fullmatch(value) is not None
+    return isinstance(value, str) and _ID_PATTERN.fullmatch(value) is not None

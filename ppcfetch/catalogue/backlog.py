@@ -1,6 +1,8 @@
-"""How many ads are still to be read, and how long that will take.
+"""Count the ads whose content is still to be read, and estimate how long that will take.
 
-Previews are counted from one row for each domain, which the workers keep up to date.
+The site and the status commands show the result. Reading an ad means downloading its preview (the
+script or picture with its text) from Google. For a picture, the transcriber (our OCR process) then
+extracts the text. Pending previews are counted in one row per domain, which the workers update.
 """
 
 import json
@@ -17,19 +19,21 @@ from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.words import _, duration, moment, plural
 
 TRANSCRIBER = "transcriber"
-"""The fact with the last sign of life of a transcriber."""
+"""The name of the row in the key-value table `facts` with the transcriber's last heartbeat."""
 UNLIMITED_RATE = 10.0
-"""About as many previews a second are read without a rate limit."""
+"""Without a rate limit, about this many previews are downloaded per second."""
 SILENCE = timedelta(minutes=2)
-"""A transcriber that has not reported for this long is gone."""
+"""A transcriber counts as stopped after this long without a heartbeat."""
 
-_AWAITED = text(f"""
+_COUNT_AWAITING_MODEL = text(f"""
 SELECT unread, count(DISTINCT picture) AS pictures FROM ad_content
 WHERE unread NOT IN ('{UNCLEAR}', '{UNSUPPORTED}') AND picture IS NOT NULL
 GROUP BY unread ORDER BY pictures DESC, unread
 """)  # noqa: S608 -- our own names
 
-_COUNTS = """
+# One row: the pending downloads, the pending OCR and the heartbeat. `pictures` and `scripts` are
+# the largest numbers of such downloads for any selected domain.
+_BACKLOG_SQL = """
 SELECT * FROM (
     SELECT coalesce(sum(ads), 0) AS ads, coalesce(max(pictures), 0) AS pictures,
         coalesce(max(scripts), 0) AS scripts
@@ -42,11 +46,14 @@ SELECT * FROM (
         (SELECT value FROM facts WHERE name = :transcriber) AS transcriber
 ) facts
 """
-_OF_ALL = text(_COUNTS.format(chosen="true"))
-_OF_SOME = planned_once(_COUNTS.format(chosen="domain = ANY(CAST(:domains AS text[]))"))
+_COUNT_TOTAL_BACKLOG = text(_BACKLOG_SQL.format(chosen="true"))
+_COUNT_DOMAINS_BACKLOG = planned_once(
+    _BACKLOG_SQL.format(chosen="domain = ANY(CAST(:domains AS text[]))")
+)
 
-# Domains take turns: until one is finished, each of the others gets as many requests.
-_REQUESTS = text("""
+# Counts the downloads of all domains until one with :pictures and :scripts pending is finished.
+# Domains are served round-robin, so each of the others gets at most as many requests meanwhile.
+_COUNT_QUEUED_REQUESTS = text("""
 SELECT coalesce(sum(least(pictures, :pictures)), 0) AS pictures,
     coalesce(sum(least(scripts, :scripts)), 0) AS scripts,
     EXISTS (SELECT FROM pauses WHERE pool = 'bulk') AS is_paused,
@@ -58,40 +65,40 @@ SELECT coalesce(sum(least(pictures, :pictures)), 0) AS pictures,
 FROM preview_backlog
 """)
 
-_TRANSCRIBER = text("""
+_SELECT_HEARTBEAT = text("""
 SELECT clock_timestamp() AS now, (SELECT value FROM facts WHERE name = :name) AS transcriber
 """)
 
 
 @dataclass(frozen=True, slots=True)
 class Transcriber:
-    """A running process that reads the words in pictures."""
+    """A running OCR process."""
 
     engine: str
     seconds: float
-    """What a picture has lately taken."""
+    """The time that it has recently needed per picture."""
 
 
 @dataclass(frozen=True, slots=True)
 class Backlog:
-    """What is still to be read. It is false if nothing more is going to be."""
+    """The pending downloads and OCR work. It is falsy if no more ads are going to be read."""
 
     previews: int = 0
-    """Ads whose preview is still to be requested."""
+    """The number of ads whose preview is still to be downloaded."""
     words: int = 0
-    """Ads whose picture is stored and not transcribed yet."""
+    """The number of ads whose picture is stored and waits for OCR."""
     time: timedelta = timedelta(0)
-    """An estimate of how long it takes from now."""
+    """The estimated time until all of them are read."""
     resumes_at: datetime | None = None
     """When requests continue, if none may be sent at the moment."""
     is_transcribing: bool = False
     is_paused: bool = False
     outage: str = ""
-    """In sentences, why previews cannot be read at the moment."""
+    """A message for users on why previews cannot be downloaded now; empty if they can."""
 
     @property
     def ads(self) -> int:
-        """How many ads are going to be read; without a transcriber, pictures are not."""
+        """How many ads will be read. Ads that wait for OCR count only if a transcriber runs."""
         return self.previews + (self.words if self.is_transcribing else 0)
 
     def __bool__(self) -> bool:
@@ -99,40 +106,50 @@ class Backlog:
 
 
 def read_backlog(connection: Connection, domains: Collection[str] | None = None) -> Backlog:
-    """Return the backlog of these domains together, or of all."""
-    values = {"domains": list(domains or ()), "transcriber": TRANSCRIBER}
-    own = connection.execute(_OF_ALL if domains is None else _OF_SOME, values).one()
-    transcriber = _transcriber(own)
-    each = timedelta(seconds=transcriber.seconds if transcriber else 0)
-    if not own.ads:
-        return Backlog(0, own.words, each * own.untranscribed, None, transcriber is not None)
-    line = connection.execute(_REQUESTS, {"pictures": own.pictures, "scripts": own.scripts}).one()
-    pictures, scripts = (_pace(connection, lane) for lane in (Lane.PICTURES, Lane.SCRIPTS))
-    resumes_at = pictures.continues_at or line.resumes_at
-    # Both hosts and the transcriber work side by side.
-    time = max(
-        pictures.time_for(line.pictures) - pictures.wait,
-        scripts.time_for(line.scripts) - scripts.wait,
-        each * (own.untranscribed + line.pictures),
+    """Return the combined backlog of the given domains, or of all domains for None."""
+    parameters = {"domains": list(domains or ()), "transcriber": TRANSCRIBER}
+    counts = connection.execute(
+        _COUNT_TOTAL_BACKLOG if domains is None else _COUNT_DOMAINS_BACKLOG, parameters
+    ).one()
+    transcriber = _live_transcriber(counts)
+    ocr_time = timedelta(seconds=transcriber.seconds if transcriber else 0)
+    if not counts.ads:
+        return Backlog(
+            0, counts.words, ocr_time * counts.untranscribed, None, transcriber is not None
+        )
+    queue = connection.execute(
+        _COUNT_QUEUED_REQUESTS, {"pictures": counts.pictures, "scripts": counts.scripts}
+    ).one()
+    picture_pace, script_pace = (
+        _read_request_rate(connection, lane) for lane in (Lane.PICTURES, Lane.SCRIPTS)
+    )
+    resumes_at = picture_pace.continues_at or queue.resumes_at
+    # Picture downloads, script downloads and OCR run in parallel, so the slowest decides.
+    work_time = max(
+        picture_pace.time_for(queue.pictures) - picture_pace.wait,
+        script_pace.time_for(queue.scripts) - script_pace.wait,
+        ocr_time * (counts.untranscribed + queue.pictures),
     )
     return Backlog(
-        previews=own.ads,
-        words=own.words,
-        time=time + ((resumes_at or own.now) - own.now),
+        previews=counts.ads,
+        words=counts.words,
+        time=work_time + ((resumes_at or counts.now) - counts.now),
         resumes_at=resumes_at,
         is_transcribing=transcriber is not None,
-        is_paused=line.is_paused,
-        outage=(own.pictures and pictures.outage) or (own.scripts and scripts.outage) or "",
+        is_paused=queue.is_paused,
+        outage=(counts.pictures and picture_pace.outage)
+        or (counts.scripts and script_pace.outage)
+        or "",
     )
 
 
 def read_transcriber(connection: Connection) -> Transcriber | None:
     """Return the transcriber that reported last, or None if none is running."""
-    return _transcriber(connection.execute(_TRANSCRIBER, {"name": TRANSCRIBER}).one())
+    return _live_transcriber(connection.execute(_SELECT_HEARTBEAT, {"name": TRANSCRIBER}).one())
 
 
 def describe(backlog: Backlog) -> str:
-    """Return what is still to be read and how long it takes, in whole sentences."""
+    """Tell the user how many ads are waiting, and how long they will take or what delays them."""
     if not backlog:
         if not backlog.words:
             return _("No ads are waiting to be read.")
@@ -141,36 +158,38 @@ def describe(backlog: Backlog) -> str:
             "{} ad is a picture whose words nothing is reading at the moment.",
             "{} ads are pictures whose words nothing is reading at the moment.",
         )
-    left = plural(
+    summary = plural(
         backlog.ads,
         "The words and pictures of {} ad are still to be read.",
         "The words and pictures of {} ads are still to be read.",
     )
     if backlog.is_paused:
-        then = _("Reading is paused.")
+        outlook = _("Reading is paused.")
     elif backlog.outage:
-        then = backlog.outage
+        outlook = backlog.outage
     elif backlog.resumes_at:
-        then = _("Reading continues on {}.").format(moment(backlog.resumes_at))
+        outlook = _("Reading continues on {}.").format(moment(backlog.resumes_at))
     elif backlog.time < timedelta(minutes=2):
-        then = _("That takes a minute or two.")
+        outlook = _("That takes a minute or two.")
     else:
-        then = _("That takes about {}, longer if others add work.").format(duration(backlog.time))
-    return f"{left} {then}"
+        outlook = _("That takes about {}, longer if others add work.").format(
+            duration(backlog.time)
+        )
+    return f"{summary} {outlook}"
 
 
-def _pace(connection: Connection, lane: Lane) -> Pace:
+def _read_request_rate(connection: Connection, lane: Lane) -> Pace:
     pace = read_pace(connection, lane)
     return replace(pace, per_second=pace.per_second or UNLIMITED_RATE)
 
 
-def _transcriber(row: Row[Any]) -> Transcriber | None:
-    said = json.loads(row.transcriber or "null")
-    if said is None or row.now - datetime.fromisoformat(said["at"]) > SILENCE:
+def _live_transcriber(row: Row[Any]) -> Transcriber | None:
+    heartbeat = json.loads(row.transcriber or "null")
+    if heartbeat is None or row.now - datetime.fromisoformat(heartbeat["at"]) > SILENCE:
         return None
-    return Transcriber(said["engine"], said["seconds"])
+    return Transcriber(heartbeat["engine"], heartbeat["seconds"])
 
 
 def read_awaited_models(connection: Connection) -> dict[str, int]:
-    """Return how many kept pictures wait for the model of each writing system, most first."""
-    return {row.unread: row.pictures for row in connection.execute(_AWAITED)}
+    """Count the pictures that wait for an OCR model, by writing system, largest count first."""
+    return {row.unread: row.pictures for row in connection.execute(_COUNT_AWAITING_MODEL)}

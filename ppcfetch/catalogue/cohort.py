@@ -1,4 +1,7 @@
-"""The ads that started, or ended, on the same days: those behind a launch or a stop."""
+"""Select a cohort: the ads of a domain that started, or ended, within the same date range.
+
+The site uses cohorts to list and export the ads behind a launch or a stop.
+"""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
@@ -14,17 +17,17 @@ from ppcfetch.days import start_of
 from ppcfetch.errors import InvalidFilter
 from ppcfetch.words import _, day
 
-_EXCLUSIVE = ("started", "ended", "shown", "from", "to", "platform")
-"""Filters that cannot stand beside a cohort, since no counter knows the combination."""
+_EXCLUSIVE_FILTERS = ("started", "ended", "shown", "from", "to", "platform")
+"""A cohort cannot be combined with these filters: the daily counters cannot count the result."""
 
-_COUNT = text("""
+_COUNT_COHORT = text("""
 SELECT CAST(coalesce(sum(CASE WHEN :by_start THEN started ELSE ended END), 0) AS bigint)
 FROM ad_days
 WHERE domain = :domain AND advertiser_id = :advertiser AND day BETWEEN :first AND :last
     AND format = ANY(CAST(:formats AS smallint[]))
 """)
 
-_RESUMED = text("""
+_COUNT_RESUMED = text("""
 SELECT count(DISTINCT (advertiser_id, creative_id))
 FROM ad_pauses JOIN ads USING (domain, advertiser_id, creative_id)
 WHERE domain = :domain AND first_day - 1 BETWEEN :first AND :last AND last_shown > :end
@@ -34,25 +37,27 @@ WHERE domain = :domain AND first_day - 1 BETWEEN :first AND :last AND last_shown
 
 @dataclass(frozen=True, slots=True)
 class Cohort:
-    """The ads that were first shown on some days, or else last shown on them."""
+    """The ads that were first shown (if `by_start`) or last shown (otherwise) within `days`."""
 
     days: Period
     by_start: bool = True
 
     @classmethod
     def parse(cls, arguments: Mapping[str, str]) -> "Cohort | None":
-        """Read `started=2026-12-15..2026-12-21`, or `ended=…`. Raises: InvalidFilter."""
-        name, *others = [one for one in _EXCLUSIVE if arguments.get(one)] or [""]
+        """Parse `started=2026-12-15..2026-12-21`, or `ended=…`. Raises: InvalidFilter."""
+        name, *conflicting = [key for key in _EXCLUSIVE_FILTERS if arguments.get(key)] or [""]
         if name not in {"started", "ended"}:
             return None
-        if others:
-            raise InvalidFilter(_("“{}” cannot be combined with “{}”.").format(name, others[0]))
+        if conflicting:
+            raise InvalidFilter(
+                _("“{}” cannot be combined with “{}”.").format(name, conflicting[0])
+            )
         first, dots, last = arguments[name].partition("..")
         return cls(Period.parse(first, last if dots else first), by_start=name == "started")
 
     def __str__(self) -> str:
-        words = _("first shown {}") if self.by_start else _("last shown {}")
-        return words.format(
+        template = _("first shown {}") if self.by_start else _("last shown {}")
+        return template.format(
             day(self.days.first) if self.days.first == self.days.last else self.days
         )
 
@@ -74,7 +79,7 @@ class Cohort:
 
 def count_cohort(connection: Connection, cohort: Cohort, query: AdQuery) -> int:
     """Return how many ads of a query's domain, format and advertiser are in a cohort."""
-    count: int = connection.execute(_COUNT, _values(cohort, query)).scalar_one()
+    count: int = connection.execute(_COUNT_COHORT, _query_parameters(cohort, query)).scalar_one()
     return count
 
 
@@ -82,11 +87,11 @@ def count_resumed(connection: Connection, cohort: Cohort, query: AdQuery) -> int
     """Return how many ads have left a cohort of ended ads, because they were shown again."""
     if cohort.by_start:
         return 0
-    count: int = connection.execute(_RESUMED, _values(cohort, query)).scalar_one()
+    count: int = connection.execute(_COUNT_RESUMED, _query_parameters(cohort, query)).scalar_one()
     return count
 
 
-def _values(cohort: Cohort, query: AdQuery) -> dict[str, object]:
+def _query_parameters(cohort: Cohort, query: AdQuery) -> dict[str, object]:
     return {
         "by_start": cohort.by_start,
         "first": cohort.days.first or date.min,

@@ -1,7 +1,9 @@
-"""How many ads a period and a platform leave, and for how many ads each of them is known.
+"""Count the ads that match a period or platform filter, and the ads that lack the data for it.
 
-A period is counted from the counters of days, and a platform among the ads that were looked up. So
-ads that are only stored add nothing to the cost.
+Ad lists use this to warn that results may be incomplete: some ads have no dates, and an ad's
+platforms are known only after an extra search of Google's ad archive. To stay fast on large
+domains, periods are counted from `ad_days` (how many ads started and ended on each day, with
+unknown dates under '-infinity'), and platforms only among the ads covered by such a search.
 """
 
 from collections.abc import Mapping
@@ -19,8 +21,9 @@ from ppcfetch.catalogue.read_ads import FROM_CONTENT, conditions_of, format_code
 from ppcfetch.catalogue.views import Absence, DomainQuery
 from ppcfetch.catalogue.words import describe_gaps
 
-# No ad both starts after a period and ends before it.
-_IN_PERIOD = text("""
+# Per format: the ads that started by the period's end, minus those that ended before its start.
+# This is exact, because no ad both starts after a period and ends before it.
+_COUNT_IN_PERIOD = text("""
 SELECT format, CAST(
     coalesce(sum(started) FILTER (WHERE day <= :last), 0)
         - coalesce(sum(ended) FILTER (WHERE day < :first AND day > '-infinity'), 0)
@@ -29,13 +32,15 @@ FROM ad_days WHERE domain = :domain AND advertiser_id = :advertiser
 GROUP BY format
 """)
 
-_SOME_IN_PERIOD = f"""
+# Per format: the ads in the period, among a limited number of scanned ads.
+_SCAN_FOR_PERIOD = f"""
 SELECT format, count(*) FILTER (WHERE {OVERLAPS}) AS ads, count(*) AS looked_at
 FROM (SELECT * FROM ads WHERE domain = :domain AND {{chosen}} LIMIT {LOOKED_AT + 1}) ads
 GROUP BY format
 """  # noqa: S608 -- our own text
 
-_UNDATED = text("""
+# Ads without a first date, plus ads without a last date, minus ads that lack both.
+_COUNT_UNDATED = text("""
 SELECT CAST(CASE WHEN sum(started) > 0 AND sum(ended) > 0
     THEN sum(started) + sum(ended) - (
         SELECT count(*) FROM ads
@@ -49,7 +54,7 @@ WHERE domain = :domain AND advertiser_id = :advertiser AND day = '-infinity'
     AND format = ANY(CAST(:formats AS smallint[]))
 """)
 
-_ON_PLATFORM = f"""
+_COUNT_ON_PLATFORM = f"""
 SELECT count(*) FILTER (WHERE CAST(:platform AS text) = ANY(platforms)) AS matching,
     count(*) AS known
 FROM {FROM_CONTENT} AND CAST(:platform AS text) = ANY(platforms || looked_up)
@@ -58,22 +63,23 @@ FROM {FROM_CONTENT} AND CAST(:platform AS text) = ANY(platforms || looked_up)
 
 @dataclass(frozen=True, slots=True)
 class Coverage:
-    """What the filters of a list of ads leave."""
+    """How many ads match a query's filters, and how complete that count is."""
 
     matching: int
     ads: int
-    """Those that match in everything but the platform."""
+    """The number of ads that match if the platform filter is ignored."""
     known: int | None = None
-    """With a platform: of how many of `ads` it is known whether they were shown there."""
+    """With a platform filter: for how many of `ads` we know whether they were shown there."""
     undated: int = 0
-    """With a period: ads of the format and the advertiser that lack a first or a last day."""
+    """With a period: how many ads of the selected format and advertiser lack a date."""
     is_cut: bool = False
     """Whether there may be more `ads` than were counted."""
     absences: tuple[Absence, ...] = ()
+    """Counts of the ads that are known not to have been shown in the country or on the platform."""
 
     @property
     def gaps(self) -> list[str]:
-        """What the filters cannot tell, in sentences."""
+        """Sentences for the user on why the filtered list may be inaccurate."""
         platform = None if self.known is None else (self.known, self.ads)
         return [
             *describe_gaps(self.undated, platform=platform),
@@ -82,44 +88,52 @@ class Coverage:
 
 
 def read_coverage(connection: Connection, query: DomainQuery, as_of: AsOf) -> Coverage:
-    """Return how many ads match a query, apart from its country and landing page."""
+    """Count the ads that match a query, ignoring its country and landing page filters."""
     by_format, is_cut = count_by_format(connection, query, as_of)
-    ads = sum(count for kind, count in by_format.items() if query.format in {None, kind})
+    ad_count = sum(
+        count for ad_format, count in by_format.items() if query.format in {None, ad_format}
+    )
     undated = count_undated(connection, query)
     if query.platform is None:
-        return Coverage(ads, ads, None, undated, is_cut)
-    chosen, values = conditions_of(query, as_of)
-    statement = text(_ON_PLATFORM.format(chosen=chosen))
-    found = connection.execute(statement, {**values, "platform": query.platform}).one()
+        return Coverage(ad_count, ad_count, None, undated, is_cut)
+    conditions, parameters = conditions_of(query, as_of)
+    statement = text(_COUNT_ON_PLATFORM.format(chosen=conditions))
+    row = connection.execute(statement, {**parameters, "platform": query.platform}).one()
     absences = read_absences(connection, query, as_of)
-    return Coverage(found.matching, max(ads, found.known), found.known, undated, is_cut, absences)
+    return Coverage(row.matching, max(ad_count, row.known), row.known, undated, is_cut, absences)
 
 
 def count_by_format(
     connection: Connection, query: DomainQuery, as_of: AsOf
 ) -> tuple[Mapping[AdFormat, int], bool]:
-    """Return the ads of a query's time and advertiser by format, and whether there may be more."""
+    """Count the ads that match the query's time and advertiser filters.
+
+    Return the counts by format, and whether counting stopped at the scan limit.
+    """
     if not query.period:
-        figures = read_figures(connection, query.domain, as_of, _account(query)["advertiser"])
-        return {kind: found.of(query.shown) for kind, found in figures.items()}, False
+        figures = read_figures(connection, query.domain, as_of, _counter_key(query)["advertiser"])
+        return {ad_format: counts.of(query.shown) for ad_format, counts in figures.items()}, False
     if query.shown is Shown.ALL and query.on is None:
         days = {"first": query.period.first or date.min, "last": query.period.last or date.max}
-        rows, is_cut = connection.execute(_IN_PERIOD, {**_account(query), **days}).all(), False
+        rows, is_cut = (
+            connection.execute(_COUNT_IN_PERIOD, {**_counter_key(query), **days}).all(),
+            False,
+        )
     else:
-        # Counters cannot combine two conditions on time.
-        others = DomainQuery(query.domain, query.shown, advertiser_id=query.advertiser_id)
-        chosen, values = conditions_of(others, as_of)
-        statement = text(_SOME_IN_PERIOD.format(chosen=chosen))
-        rows = connection.execute(statement, {**values, **query.period.values}).all()
+        # The daily counters cannot combine a period with another time filter, so scan the ads.
+        without_period = DomainQuery(query.domain, query.shown, advertiser_id=query.advertiser_id)
+        conditions, parameters = conditions_of(without_period, as_of)
+        statement = text(_SCAN_FOR_PERIOD.format(chosen=conditions))
+        rows = connection.execute(statement, {**parameters, **query.period.values}).all()
         is_cut = sum(row.looked_at for row in rows) > LOOKED_AT
     return {FORMATS.get(row.format, AdFormat.UNKNOWN): row.ads for row in rows}, is_cut
 
 
 def count_undated(connection: Connection, query: DomainQuery) -> int:
-    """Return for how many ads of a query's format and advertiser its period lacks a date."""
-    values = {**_account(query), "formats": format_codes(query.format)}
-    return connection.execute(_UNDATED, values).scalar_one() if query.period else 0
+    """Count the ads of the query's format and advertiser that lack a date; 0 without a period."""
+    parameters = {**_counter_key(query), "formats": format_codes(query.format)}
+    return connection.execute(_COUNT_UNDATED, parameters).scalar_one() if query.period else 0
 
 
-def _account(query: DomainQuery) -> dict[str, str]:
+def _counter_key(query: DomainQuery) -> dict[str, str]:
     return {"domain": query.domain.name, "advertiser": query.advertiser_id or ALL_ADVERTISERS}

@@ -1,8 +1,11 @@
-"""The domains that people can browse: on the start page, in the index and in the sitemap.
+"""List the domains that visitors can browse on the start page, the index page and the sitemap.
 
-These are the domains with ads that no operator has unlisted. Each list continues after a key, so
-its last page costs what its first does. Lists by name read `domain_advertisers`, which has no rows
-for the many domains of an import that are still unchecked or have no ads.
+A domain appears if it has ads and no operator has unlisted it. Its running ads (shown within three
+days) are counted after each complete check, which is an update from Google's ad archive.
+
+Lists use keyset pagination, so the last page costs no more than the first. Lists by name read
+`domain_advertisers`, which has no rows for the many imported domains that are unchecked or have no
+ads.
 """
 
 from collections.abc import Collection, Sequence
@@ -21,52 +24,55 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import is_domain_sql
 from ppcfetch.infrastructure.database.reading import planned_once
 
-_IS_LISTED = f"{is_domain_sql('domain')} AND domain NOT IN (SELECT domain FROM unlisted_domains)"  # noqa: S608 -- our own text
-_MOST_ADS = 2**63 - 1
+_IS_LISTED_SQL = (
+    f"{is_domain_sql('domain')} AND domain NOT IN (SELECT domain FROM unlisted_domains)"  # noqa: S608 -- our own text
+)
+_MAX_BIGINT = 2**63 - 1
 
-# Planned for its values, this would read and sort all that is left within a few pages of the end.
-_BY_RUNNING_ADS = planned_once(f"""
+# `planned_once` keeps a generic query plan. A plan for the actual values would read and sort all
+# remaining rows on the last few pages. Negating the count lets one row comparison cover both keys.
+_SELECT_BY_RUNNING_ADS = planned_once(f"""
 SELECT domain FROM domain_activity counted
 WHERE (-running_ads, domain) > (-CAST(:running AS bigint), :after)
-    AND -running_ads <= -CAST(:least AS bigint) AND {_IS_LISTED}
+    AND -running_ads <= -CAST(:least AS bigint) AND {_IS_LISTED_SQL}
     AND (SELECT ads > 0 FROM domains WHERE domains.domain = counted.domain)
 ORDER BY -running_ads, domain LIMIT :count
 """)  # noqa: S608 -- our own text
 
 # `checked_on` has no index. With `checked_at`, the planner can start from the recent checks if
 # those are few, instead of reading every outdated count.
-_RECENT_BY_RUNNING_ADS = text(f"""
+_SELECT_RECENT_BY_RUNNING_ADS = text(f"""
 SELECT domain FROM domain_activity JOIN domains USING (domain)
 WHERE checked_on >= :first_day AND checked_at >= {start_of_sql("CAST(:first_day AS date)")}
-    AND -running_ads < 0 AND ads > 0 AND {_IS_LISTED}
+    AND -running_ads < 0 AND ads > 0 AND {_IS_LISTED_SQL}
 ORDER BY -running_ads, domain LIMIT :count
 """)  # noqa: S608 -- our own text
 
-_BY_NAME = text(f"""
+_SELECT_BY_NAME = text(f"""
 SELECT domain, (SELECT checked_at FROM domains WHERE domains.domain = listed.domain)
 FROM (
     SELECT DISTINCT domain FROM domain_advertisers
-    WHERE domain > :after AND ads > 0 AND {_IS_LISTED}
+    WHERE domain > :after AND ads > 0 AND {_IS_LISTED_SQL}
     ORDER BY domain LIMIT :count
 ) listed
 ORDER BY domain
 """)  # noqa: S608 -- our own text
 
-_BY_LAST_CHECK = text(f"""
-SELECT domain, checked_at FROM domains WHERE checked_at IS NOT NULL AND ads > 0 AND {_IS_LISTED}
+_SELECT_BY_LAST_CHECK = text(f"""
+SELECT domain, checked_at FROM domains WHERE checked_at IS NOT NULL AND ads > 0 AND {_IS_LISTED_SQL}
 ORDER BY checked_at DESC LIMIT :count
 """)  # noqa: S608 -- our own text
 
-_PAGE_BREAKS = text(f"""
+_SELECT_PAGE_BREAKS = text(f"""
 SELECT previous FROM (
     SELECT lag(domain) OVER by_name AS previous, row_number() OVER by_name - 1 AS place
-    FROM (SELECT DISTINCT domain FROM domain_advertisers WHERE ads > 0 AND {_IS_LISTED}) listed
+    FROM (SELECT DISTINCT domain FROM domain_advertisers WHERE ads > 0 AND {_IS_LISTED_SQL}) listed
     WINDOW by_name AS (ORDER BY domain)
 ) numbered
 WHERE place > 0 AND place % :size = 0 ORDER BY place
 """)  # noqa: S608 -- our own text
 
-_ROWS = text("""
+_SELECT_INDEX_ROWS = text("""
 SELECT domain, checked_at, running_ads, CAST(running AS text), (
     SELECT advertiser_id FROM domain_advertisers WHERE domain = domains.domain
     ORDER BY ads DESC, advertiser_id LIMIT 1
@@ -78,9 +84,11 @@ WHERE domain = ANY(CAST(:domains AS text[]))
 ORDER BY array_position(CAST(:domains AS text[]), domain)
 """)
 
-_UNLISTED = text("SELECT domain FROM unlisted_domains WHERE domain = ANY(CAST(:domains AS text[]))")
+_SELECT_UNLISTED = text(
+    "SELECT domain FROM unlisted_domains WHERE domain = ANY(CAST(:domains AS text[]))"
+)
 
-_AWAITS_COUNT = text("""
+_SELECT_AWAITS_COUNT = text("""
 SELECT EXISTS (
     SELECT FROM fetches WHERE state = 'active' AND domain = ANY(CAST(:domains AS text[]))
     UNION ALL
@@ -88,7 +96,7 @@ SELECT EXISTS (
 )
 """)
 
-_RUNNING_ADS = msgspec.json.Decoder(RunningAds)
+_RUNNING_ADS_DECODER = msgspec.json.Decoder(RunningAds)
 
 
 @dataclass(frozen=True, slots=True)
@@ -97,7 +105,7 @@ class _IndexRow:
     checked_at: datetime | None
     """None until a check is complete."""
     running_ads: int | None
-    """None until the domain is counted."""
+    """None until the domain's running ads have been counted."""
     advertiser_id: str | None
     """The advertiser with the most running ads, or else with the most ads."""
     advertiser_name: str
@@ -107,19 +115,20 @@ class _IndexRow:
 def read_by_running_ads(
     connection: Connection, count: int, after: tuple[int, str] | None = None, *, least: int = 0
 ) -> Sequence[str]:
-    """Return the counted domains with at least so many running ads, the busiest first.
+    """Return a page of the domains with `least` or more running ads, the busiest first.
 
-    `after` has the running ads and the name of the previous page's last domain.
+    `after` is the (running ads, name) of the previous page's last domain. Domains whose running ads
+    have not been counted yet are omitted.
     """
-    running, domain = after or (_MOST_ADS, "")
-    values = {"running": running, "after": domain, "least": least, "count": count}
-    return connection.scalars(_BY_RUNNING_ADS, values).all()
+    running, domain = after or (_MAX_BIGINT, "")
+    parameters = {"running": running, "after": domain, "least": least, "count": count}
+    return connection.scalars(_SELECT_BY_RUNNING_ADS, parameters).all()
 
 
 def read_busiest_listed(connection: Connection, count: int, today: date) -> Sequence[str]:
-    """Return the domains with the most running ads. Outdated counts only fill empty places."""
-    values = {"first_day": first_recent_day(today), "count": count}
-    recent = connection.scalars(_RECENT_BY_RUNNING_ADS, values).all()
+    """Return the domains with the most running ads, using outdated counts only to fill up."""
+    parameters = {"first_day": first_recent_day(today), "count": count}
+    recent = connection.scalars(_SELECT_RECENT_BY_RUNNING_ADS, parameters).all()
     if len(recent) == count:
         return recent
     of_any_age = read_by_running_ads(connection, count, least=1)
@@ -127,28 +136,28 @@ def read_busiest_listed(connection: Connection, count: int, today: date) -> Sequ
 
 
 def read_by_name(connection: Connection, count: int, after: str = "") -> dict[str, datetime | None]:
-    """Return the domains that follow a name, each with the time of its last complete check."""
-    return dict(connection.execute(_BY_NAME, {"after": after, "count": count}).all())
+    """Return the next domains alphabetically, mapped to the time of their last complete check."""
+    return dict(connection.execute(_SELECT_BY_NAME, {"after": after, "count": count}).all())
 
 
 def read_recently_checked(
     connection: Connection, count: int
 ) -> Sequence[tuple[DomainName, datetime]]:
     """Return the domains with the latest complete checks, each with the time of that check."""
-    rows = connection.execute(_BY_LAST_CHECK, {"count": count})
+    rows = connection.execute(_SELECT_BY_LAST_CHECK, {"count": count})
     return [(DomainName(row.domain), row.checked_at) for row in rows]
 
 
 def read_page_breaks(connection: Connection, size: int) -> Sequence[str]:
-    """Return the `after` of each page of `read_by_name` but the first. This reads every domain."""
-    return connection.scalars(_PAGE_BREAKS, {"size": size}).all()
+    """Return the `after` values for page 2 onwards of `read_by_name`. This reads every domain."""
+    return connection.scalars(_SELECT_PAGE_BREAKS, {"size": size}).all()
 
 
 def read_index_rows(connection: Connection, domains: Sequence[str]) -> Sequence[_IndexRow]:
-    """Return what the index shows of some stored domains, in their order."""
-    rows = connection.execute(_ROWS, {"domains": list(domains)}).all()
-    largest = [_largest_advertiser(row) for row in rows]
-    names = read_advertiser_names(connection, set(filter(None, largest)))
+    """Return the index page's row for each stored domain, in the given order."""
+    rows = connection.execute(_SELECT_INDEX_ROWS, {"domains": list(domains)}).all()
+    advertiser_ids = [_largest_advertiser(row) for row in rows]
+    names = read_advertiser_names(connection, set(filter(None, advertiser_ids)))
     return [
         _IndexRow(
             domain=DomainName(row.domain),
@@ -157,26 +166,27 @@ def read_index_rows(connection: Connection, domains: Sequence[str]) -> Sequence[
             advertiser_id=advertiser_id,
             advertiser_name=names.get(advertiser_id or "", ""),
         )
-        for row, advertiser_id in zip(rows, largest, strict=True)
+        for row, advertiser_id in zip(rows, advertiser_ids, strict=True)
     ]
 
 
 def without_unlisted(connection: Connection, domains: Collection[str]) -> Sequence[DomainName]:
-    """Return those of some domains that no operator has unlisted."""
-    unlisted = set(connection.scalars(_UNLISTED, {"domains": list(domains)}))
+    """Filter out the domains that an operator has unlisted."""
+    unlisted = set(connection.scalars(_SELECT_UNLISTED, {"domains": list(domains)}))
     return [DomainName(domain) for domain in domains if domain not in unlisted]
 
 
 def is_any_unlisted(connection: Connection, domains: Collection[str]) -> bool:
-    """Return whether an operator has unlisted at least one of some domains."""
-    return connection.scalar(_UNLISTED, {"domains": list(domains)}) is not None
+    """Return whether an operator has unlisted any of the domains."""
+    return connection.scalar(_SELECT_UNLISTED, {"domains": list(domains)}) is not None
 
 
 def awaits_count(connection: Connection, domains: Collection[str]) -> bool:
-    """Return whether any of some domains is being checked, or its ads are about to be counted."""
-    return bool(connection.scalar(_AWAITS_COUNT, {"domains": list(domains)}))
+    """Return whether any of the domains is being checked, or its ads are about to be counted."""
+    return bool(connection.scalar(_SELECT_AWAITS_COUNT, {"domains": list(domains)}))
 
 
 def _largest_advertiser(row: Row[Any]) -> str | None:
-    running = _RUNNING_ADS.decode(row.running).by_advertiser if row.running else {}
+    # `by_advertiser` has the advertiser with the most running ads first.
+    running = _RUNNING_ADS_DECODER.decode(row.running).by_advertiser if row.running else {}
     return next(iter(running), row.with_most_ads)

@@ -1,6 +1,8 @@
-"""A domain's page: counters, and the ads that were read.
+"""Load the statistics, advertisers and ads that the site shows on a domain's page.
 
-Ads that are only stored add nothing to its cost.
+`Catalogue.domain_page` calls this. Numbers come from daily counters and refer to the last complete
+check (an update of the domain's ads from Google's ad archive). The cost grows only with the ads
+whose content was downloaded, not with all stored ads.
 """
 
 from collections.abc import Sequence
@@ -36,12 +38,12 @@ from ppcfetch.verdicts.rule import Verdict
 from ppcfetch.verdicts.store import MARKED_OTHER
 
 NEWEST = 60
-"""The advertisers of the ads that were first shown last are listed, however few ads they have."""
+"""This many of the newest ads are loaded. Their advertisers are listed, however small they are."""
 
-_MOST_RUNNING = 10
-"""So are as many of those with the most running ads."""
+_MAX_BUSIEST_ADVERTISERS = 10
+"""This many of the advertisers with the most running ads are also always listed."""
 
-_MARKED_AS_OTHERS = text(f"""
+_SELECT_MARKED_AS_OTHER = text(f"""
 SELECT advertiser_id FROM domain_advertisers
 WHERE domain = :domain AND last_shown > :quiet AND advertiser_id <> ALL(:listed)
     AND advertiser_id = ANY(ARRAY(
@@ -50,12 +52,12 @@ WHERE domain = :domain AND last_shown > :quiet AND advertiser_id <> ALL(:listed)
 ORDER BY last_shown DESC, advertiser_id LIMIT :count
 """)  # noqa: S608 -- our own text
 
-_RECENT_PAYERS = text("""
+_SELECT_ACTIVE_ADVERTISERS = text("""
 SELECT advertiser_id FROM domain_advertisers WHERE domain = :domain AND last_shown > :quiet
 ORDER BY last_shown DESC, advertiser_id
 """)
 
-_ADVERTISERS = text("""
+_SELECT_LARGEST_ADVERTISERS = text("""
 SELECT held.advertiser_id, advertisers.name, held.ads
 FROM domain_advertisers held LEFT JOIN advertisers USING (advertiser_id)
 WHERE held.domain = :domain
@@ -71,82 +73,97 @@ def read_details(
     *,
     outlined: bool = False,
 ) -> DomainPage:
-    """Return the page with its figures, its payers and up to `count` ads."""
+    """Return a copy of `page` with its statistics, advertisers and up to `count` ads filled in.
+
+    With `outlined`, most ads of a large domain are loaded only as lightweight `Outline` records.
+    """
     domain, as_of = page.domain, as_of_page(page, query.on)
     if query.on is None:
+        # Not a view of a past day, so apply takedowns and the currently running ads.
         as_of = replace(read_as_of(connection, domain), day=as_of.day, until=as_of.until)
         as_of = with_running(connection, domain, as_of)
-    started = AdQuery(domain, sort=AdSort.FIRST_SHOWN)
-    newest = newest_ads(connection, started, NEWEST, before=end_of(as_of.until))
-    names = {stored.ad.advertiser_id for stored in newest}
+    newest_query = AdQuery(domain, sort=AdSort.FIRST_SHOWN)
+    newest = newest_ads(connection, newest_query, NEWEST, before=end_of(as_of.until))
+    extra_ids = {stored.ad.advertiser_id for stored in newest}
     if as_of.running:
-        names.update(islice(as_of.running.by_advertiser, _MOST_RUNNING))
-    most = PAYERS if query.on is None else FEW_PAYERS
-    payers = read_payers(connection, domain, as_of, count=most, also=names)
+        extra_ids.update(islice(as_of.running.by_advertiser, _MAX_BUSIEST_ADVERTISERS))
+    max_advertisers = PAYERS if query.on is None else FEW_PAYERS
+    advertisers = read_payers(connection, domain, as_of, count=max_advertisers, also=extra_ids)
     figures = read_figures(connection, domain, as_of)
     page = replace(
         page,
         as_of=as_of,
         read_back_to=None if page.complete else read_back_to(connection, domain),
         figures=figures,
-        payers=tuple(payer for payer in payers if payer.figures.held),
-        active_payers=count_active_payers(connection, domain, as_of, payers),
+        payers=tuple(advertiser for advertiser in advertisers if advertiser.figures.held),
+        active_payers=count_active_payers(connection, domain, as_of, advertisers),
         months=read_months(connection, domain, as_of) if page.complete else {},
         activity=read_activity(connection, [domain]).get(domain.name),
         early_count=None if page.complete else read_early_counts(connection, [domain]).get(domain),
         newest=tuple(newest),
         repeats=read_repeats(
             connection,
-            (one for one in newest if as_of.is_new(one.ad.first_shown)),
+            (stored for stored in newest if as_of.is_new(stored.ad.first_shown)),
             start_of(as_of.recent + timedelta(days=1)),
         ),
     )
+    # A complete check gets no chart if the archive cut its listing short.
     is_uncounted = page.complete and page.activity is None
     if is_uncounted and (cut_list := read_cut_lists(connection, [domain.name]).get(domain.name)):
         page = replace(page, why_no_chart=describe_cut_list(cut_list))
     if domain.advertiser_id:
         page = replace(page, named=read_named_domains(connection, domain.advertiser_id, as_of))
-    read = outline_choice if outlined else read_choice
-    choice = read(connection, page, query, count)
-    return replace(page, choice=replace(choice, absences=read_absences(connection, query, as_of)))
+    read_matching = outline_choice if outlined else read_choice
+    matching = read_matching(connection, page, query, count)
+    return replace(page, choice=replace(matching, absences=read_absences(connection, query, as_of)))
 
 
 def read_unlisted_others(
     connection: Connection, page: DomainPage, viewer: int | None
 ) -> Sequence[Payer]:
-    """Return who else paid in a page's 30 days, if the viewer knows them as somebody else."""
+    """Return the active third-party advertisers that are missing from `page.payers`.
+
+    These had ads in the page's 30 days, and are marked as "somebody else" (neither the domain's
+    owner nor a partner) for the user whose ID is `viewer`.
+    """
     as_of = page.as_of or as_of_page(page)
-    values = {
+    parameters = {
         "domain": page.domain.name,
         "quiet": end_of(as_of.quiet),
-        "listed": [one.advertiser_id for one in page.payers],
+        "listed": [advertiser.advertiser_id for advertiser in page.payers],
         "count": PAYERS,
     }
-    keys = connection.scalars(_MARKED_AS_OTHERS, values).all()
-    found = keys and read_payers(connection, page.domain, as_of, count=0, also=keys, viewer=viewer)
-    return [one for one in found if one.verdict is Verdict.OTHER and one.figures.held]
+    ids = connection.scalars(_SELECT_MARKED_AS_OTHER, parameters).all()
+    advertisers = ids and read_payers(
+        connection, page.domain, as_of, count=0, also=ids, viewer=viewer
+    )
+    return [
+        advertiser
+        for advertiser in advertisers
+        if advertiser.verdict is Verdict.OTHER and advertiser.figures.held
+    ]
 
 
 def read_recent_payer_ids(connection: Connection, domain: DomainName, as_of: AsOf) -> Sequence[str]:
-    """Return every advertiser of a domain's last 30 days, the one last shown first."""
-    values = {"domain": domain.name, "quiet": end_of(as_of.quiet)}
-    return connection.scalars(_RECENT_PAYERS, values).all()
+    """Return the IDs of all advertisers of the last 30 days, most recently shown first."""
+    parameters = {"domain": domain.name, "quiet": end_of(as_of.quiet)}
+    return connection.scalars(_SELECT_ACTIVE_ADVERTISERS, parameters).all()
 
 
 def as_of_page(page: DomainPage, on: date | None = None) -> AsOf:
-    """Return the day that a page's numbers are about.
+    """Return the day that a page's numbers refer to: `on`, or that of the last complete check.
 
-    That is the last complete check: ads that nobody looked for since have not gone quiet.
+    Using today would make ads look inactive merely because nobody has checked them since.
     """
     if on is not None:
         return AsOf.past(on)
-    checked = page.complete.finished_at if page.complete else None
-    return AsOf(archive_day(checked or page.now))
+    checked_at = page.complete.finished_at if page.complete else None
+    return AsOf(archive_day(checked_at or page.now))
 
 
 def largest_advertisers(
     connection: Connection, domain: DomainName, count: int
 ) -> Sequence[tuple[str, str | None, int]]:
     """Return id, name and number of ads of a domain's advertisers, the largest first."""
-    rows = connection.execute(_ADVERTISERS, {"domain": domain.name, "count": count})
+    rows = connection.execute(_SELECT_LARGEST_ADVERTISERS, {"domain": domain.name, "count": count})
     return [(row.advertiser_id, row.name, row.ads) for row in rows]

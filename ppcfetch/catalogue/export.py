@@ -1,7 +1,7 @@
-"""Stored ads as a file: CSV for spreadsheets, or JSON Lines for programs.
+"""Export stored ads as CSV or JSON Lines, for downloads and the CLI.
 
-PostgreSQL writes the file as fast as it can, so that a slow reader keeps no connection and no old
-snapshot.
+PostgreSQL's COPY writes the file into a spool at full speed, so that a slow download holds neither
+a database connection nor an old snapshot.
 """
 
 import re
@@ -27,21 +27,21 @@ from ppcfetch.infrastructure.database.snapshot import snapshot
 from ppcfetch.infrastructure.database.spool import spooled
 
 LINES = 100
-"""Joined at once. Joining more takes longer."""
-_JOINS = 20
-"""In a part of the file. Each part wakes the reader's thread."""
-_HAS_ADS = b"SELECT FROM domains WHERE domain = %(domain)s AND ads > 0"
+"""Lines are joined in batches of this size. Larger batches are slower."""
+_BATCHES_PER_CHUNK = 20
+"""Batches are combined into chunks, because each chunk wakes the consumer's thread."""
+_SELECT_HAS_ADS = b"SELECT FROM domains WHERE domain = %(domain)s AND ads > 0"
 # Days are cast in the session's time zone, since AT TIME ZONE looks the zone up for every value.
-_BEGIN = f"""
+_SET_EXPORT_OPTIONS = f"""
 SET LOCAL statement_timeout = '30min'; SET LOCAL datestyle = 'ISO';
 SET LOCAL timezone = '{PACIFIC.key}'; SET LOCAL work_mem = '32MB'
 """.encode()
 # A domain's ads are sorted anyway. A bitmap scan visits each page once, an index scan once per ad.
-_BY_PAGE = b"SET LOCAL enable_indexscan = off"
+_DISABLE_INDEX_SCANS = b"SET LOCAL enable_indexscan = off"
 
 
 class FileFormat(StrEnum):
-    """How the ads are written."""
+    """The file format of an export."""
 
     CSV = "csv"
     JSONL = "jsonl"
@@ -49,31 +49,31 @@ class FileFormat(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Selection:
-    """The ads that are exported: all of them, unless a field says otherwise."""
+    """The filters of an export. By default, all ads are exported."""
 
     domain: DomainName | None = None
-    """Of an advertiser without ads from its own checks, those of its domains are exported."""
+    """May be an advertiser. If no ads are stored under it, its ads on all domains are exported."""
     advertiser_id: str | None = None
     format: AdFormat | None = None
     bounds: Bounds = Bounds()  # noqa: RUF009 - frozen
     ads: Collection[str] | None = None
-    """IDs of the archive, if only these are wanted."""
+    """Export only the ads with these creative IDs."""
     period: Period = Period()  # noqa: RUF009 - frozen
     platform: str | None = None
     """Only ads that are known to have been shown there."""
     site: str | None = None
-    """The address of the site. Without it, the ads have no link."""
+    """This site's base URL. Without it, the `link` column is empty."""
 
 
 @dataclass(frozen=True, slots=True)
 class Gaps:
-    """The ads that match in everything but the platform."""
+    """How many `ads` match if the platform filter is ignored, and how complete their data is."""
 
     ads: int
     known: int
-    """Those of which it is known whether they were shown on the platform."""
+    """For how many of these ads we know whether they were shown on the platform."""
     undated: int
-    """Those that lack a first or a last day."""
+    """How many of these ads lack a first or a last date."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,31 +83,31 @@ class Column:
     name: str
     meaning: str
     source: str
-    """An SQL expression over the tables of `_ROWS`: `ads`, `said`, `page` and `payer`."""
+    """An SQL expression over `ads`, `said` (ad text), `page` (ad details), `payer` (advertiser)."""
     cell: str | None = None
-    """The same for a CSV file, if its text could begin like a formula or it is no text."""
+    """Replaces `source` in CSV files, for values that could look like a formula or are not text."""
 
 
-_FORMULA = r"(?:^|(?<=;))(?=[=+@\t\r-])"
-"""The start of text that spreadsheets would run as a formula. An apostrophe keeps it text.
+_FORMULA_PATTERN = r"(?:^|(?<=;))(?=[=+@\t\r-])"
+"""Matches where a spreadsheet would start a formula. An apostrophe inserted there prevents that.
 
-Where a comma separates decimals, a semicolon begins a new cell.
-"""
-_DOMAIN = "coalesce(%(domain)s::text, ads.domain)"
-"""A constant in the export of one domain, so that nothing about it is worked out for each row."""
-_IS_LISTED = is_domain_sql(_DOMAIN)
-
-
-def _safe(source: str) -> str:
-    return f"regexp_replace({source}, '{_FORMULA}', '''', 'g')"
+It also matches after a semicolon, which begins a new cell in locales with a decimal comma."""
+_DOMAIN_SQL = "coalesce(%(domain)s::text, ads.domain)"
+"""The ad's domain. It is constant in a single-domain export, which avoids work for each row."""
+# False for an ad that is stored under its advertiser's ID instead of a domain.
+_IS_DOMAIN = is_domain_sql(_DOMAIN_SQL)
 
 
-def _detail(name: str) -> str:
+def _escape_sql(source: str) -> str:
+    return f"regexp_replace({source}, '{_FORMULA_PATTERN}', '''', 'g')"
+
+
+def _detail_sql(name: str) -> str:
     return f"page.summary -> '{name}'"
 
 
-def _spaced(names: str) -> str:
-    """Return a JSON list of plain words as a cell."""
+def _space_separated_sql(names: str) -> str:
+    """Return SQL that turns a JSON list such as `["a", "b"]` into the text `a b`."""
     return f"nullif(translate(CAST({names} AS text), '[]\",', ''), 'null')"
 
 
@@ -115,7 +115,7 @@ COLUMNS = (
     Column(
         "domain",
         "where the ad leads",
-        f"CASE WHEN {_IS_LISTED} THEN {_DOMAIN} ELSE said.named_domain END",
+        f"CASE WHEN {_IS_DOMAIN} THEN {_DOMAIN_SQL} ELSE said.named_domain END",
     ),
     Column("advertiser_id", "the archive's ID of the advertiser", "ads.advertiser_id"),
     Column("advertiser", "its name", "payer.name", "payer.name_cell"),
@@ -132,21 +132,26 @@ COLUMNS = (
     ),
     Column("last_shown", "last day it was shown, in Pacific time", "CAST(ads.last_shown AS date)"),
     Column("days_shown", "number of days on which it was shown", "ads.days_shown"),
-    Column("headline", "headline of the ad", "said.headline", _safe("said.headline")),
-    Column("description", "its other words", "said.description", _safe("said.description")),
-    Column("business", "name that the ad shows", "said.business", _safe("said.business")),
-    Column("landing_page", "address behind a click", "said.landing_url", _safe("said.landing_url")),
+    Column("headline", "headline of the ad", "said.headline", _escape_sql("said.headline")),
+    Column("description", "its other words", "said.description", _escape_sql("said.description")),
+    Column("business", "name that the ad shows", "said.business", _escape_sql("said.business")),
+    Column(
+        "landing_page",
+        "address behind a click",
+        "said.landing_url",
+        _escape_sql("said.landing_url"),
+    ),
     Column("language", "language of the ad, such as `en`", "said.language"),
     Column(
         "countries",
         "where it was shown, as far as that was looked up",
         "array_to_string(said.countries, ' ')",
     ),
-    Column("video", "its ID on YouTube", "said.video_id", _safe("said.video_id")),
+    Column("video", "its ID on YouTube", "said.video_id", _escape_sql("said.video_id")),
     Column(
         "domain_source",
         "`archive` if the archive lists the ad under `domain`, `ad` if the ad itself names it",
-        f"CASE WHEN {_IS_LISTED} THEN 'archive' WHEN said.named_domain IS NOT NULL THEN 'ad' END",
+        f"CASE WHEN {_IS_DOMAIN} THEN 'archive' WHEN said.named_domain IS NOT NULL THEN 'ad' END",
     ),
     Column(
         "platforms",
@@ -157,11 +162,11 @@ COLUMNS = (
     Column(
         "impressions",
         "how often it was shown in each country",
-        _detail("impressions"),
+        _detail_sql("impressions"),
         "page.summary ->> 'impressions_text'",
     ),
     *(
-        Column(name, meaning, _detail(name), _spaced(_detail(name)))
+        Column(name, meaning, _detail_sql(name), _space_separated_sql(_detail_sql(name)))
         for name, meaning in (
             ("audience_included", "by what people were included in its audience"),
             ("audience_excluded", "by what people were excluded from it"),
@@ -176,7 +181,10 @@ COLUMNS = (
         "CAST(payer.verified AS text)",
     ),
     Column(
-        "display_url", "address that the ad shows", "said.display_url", _safe("said.display_url")
+        "display_url",
+        "address that the ad shows",
+        "said.display_url",
+        _escape_sql("said.display_url"),
     ),
     Column(
         "link",
@@ -185,14 +193,14 @@ COLUMNS = (
     ),
 )
 
-# The driver puts the values into the text of these statements, so a condition without a value
-# costs nothing.
-_MATCHING = f"""
+# Joins each ad's content and details, and applies a `Selection`. The driver inlines the parameters,
+# so a condition whose parameter is NULL costs nothing.
+_FILTER_SQL = f"""
 LEFT JOIN ad_content said ON said.domain = ads.domain
     AND said.advertiser_id = ads.advertiser_id AND said.creative_id = ads.creative_id
 LEFT JOIN ad_details page
     ON page.advertiser_id = ads.advertiser_id AND page.creative_id = ads.creative_id
-WHERE (%(domain)s::text IS NULL AND {_IS_LISTED} OR ads.domain = %(domain)s)
+WHERE (%(domain)s::text IS NULL AND {_IS_DOMAIN} OR ads.domain = %(domain)s)
     AND (%(advertiser)s::text IS NULL OR ads.advertiser_id = %(advertiser)s)
     AND (%(format)s::smallint IS NULL OR ads.format = %(format)s)
     AND (%(first_after)s::timestamptz IS NULL OR ads.first_shown > %(first_after)s)
@@ -213,89 +221,92 @@ WHERE (%(domain)s::text IS NULL AND {_IS_LISTED} OR ads.domain = %(domain)s)
 _CSV_CELLS = ", ".join(column.cell or column.source for column in COLUMNS)
 _JSON_FIELDS = ", ".join(f"{column.source} AS {column.name}" for column in COLUMNS)
 
-# Each stored column that `COLUMNS` mentions passes through the sort under its name in quotes.
-_STORED = re.compile(r"\b(?:ads|said|page|payer)\.\w+")
-_SORTED = ", ".join(
-    f'{name} AS "{name}"' for name in dict.fromkeys(_STORED.findall(f"{_CSV_CELLS} {_JSON_FIELDS}"))
+# The sorting subquery returns each column that `COLUMNS` uses under an alias such as "ads.format".
+_COLUMN_PATTERN = re.compile(r"\b(?:ads|said|page|payer)\.\w+")
+_SORTED_COLUMNS = ", ".join(
+    f'{name} AS "{name}"'
+    for name in dict.fromkeys(_COLUMN_PATTERN.findall(f"{_CSV_CELLS} {_JSON_FIELDS}"))
 )
 
 
-def _after_sort(expressions: str) -> str:
-    return _STORED.sub(r'"\g<0>"', expressions)
+def _use_aliases(expressions: str) -> str:
+    return _COLUMN_PATTERN.sub(r'"\g<0>"', expressions)
 
 
-# Rows are sorted as they are stored, and only then get days and links: the sort has less to write,
-# and the rest is done while the file is being read. Names are joined before the sort, where
-# PostgreSQL expects advertisers to repeat and so remembers the cells of each.
-_ROWS = f"""
+# One row per exported ad. Dates and links are formatted after the sort, so that the sort writes
+# less and formatting overlaps with the download. Advertisers are joined before the sort, where
+# PostgreSQL expects them to repeat and so caches their cells.
+_ROWS_SQL = f"""
 FROM (
-    SELECT {_SORTED} FROM ads
+    SELECT {_SORTED_COLUMNS} FROM ads
     LEFT JOIN LATERAL (
-        SELECT name, {_safe("name")} AS name_cell, legal_name,
-            {_safe("legal_name")} AS legal_cell, verified
+        SELECT name, {_escape_sql("name")} AS name_cell, legal_name,
+            {_escape_sql("legal_name")} AS legal_cell, verified
         FROM advertisers
         WHERE advertiser_id = ads.advertiser_id
         OFFSET 0
     ) payer ON true
-    {_MATCHING}
+    {_FILTER_SQL}
     ORDER BY ads.domain, ads.last_shown DESC NULLS LAST, ads.advertiser_id, ads.creative_id
 ) ads
 """  # noqa: S608 -- our own names
 
-_GAPS = f"""
+_COUNT_GAPS = f"""
 SELECT count(*), count(*) FILTER (WHERE %(asked)s::text = ANY(said.platforms || said.looked_up)),
     count(*) FILTER (WHERE ads.first_shown IS NULL OR ads.last_shown IS NULL)
 FROM ads
-{_MATCHING}
+{_FILTER_SQL}
 """.encode()  # noqa: S608 -- our own names
 
-_COPY = {
-    FileFormat.CSV: f"COPY (SELECT {_after_sort(_CSV_CELLS)} {_ROWS}) TO STDOUT (FORMAT csv)",
+_COPY_BY_FORMAT = {
+    FileFormat.CSV: f"COPY (SELECT {_use_aliases(_CSV_CELLS)} {_ROWS_SQL}) TO STDOUT (FORMAT csv)",
     # JSON contains neither of these control characters, so no line is quoted.
     FileFormat.JSONL: f"""
-        COPY (SELECT row_to_json(ad) FROM (SELECT {_after_sort(_JSON_FIELDS)} {_ROWS}) ad)
+        COPY (SELECT row_to_json(ad) FROM (SELECT {_use_aliases(_JSON_FIELDS)} {_ROWS_SQL}) ad)
         TO STDOUT (FORMAT csv, DELIMITER E'\\x01', QUOTE E'\\x02')
     """,  # noqa: S608 -- our own names
 }
 
 
 def harmless(cell: object) -> object:
-    """Return a cell of a CSV file that no spreadsheet runs as a formula."""
-    return re.sub(_FORMULA, "'", cell) if isinstance(cell, str) else cell
+    """Escape a CSV cell so that no spreadsheet runs it as a formula: `=1+1` becomes `'=1+1`."""
+    return re.sub(_FORMULA_PATTERN, "'", cell) if isinstance(cell, str) else cell
 
 
 def export_ads(engine: Engine, selection: Selection, file_format: FileFormat) -> Iterator[bytes]:
-    """Yield the file in parts. Raises: DatabaseUnavailable, Unavailable."""
-    return spooled(_copied(engine, selection, file_format))
+    """Yield the file in chunks. Raises: DatabaseUnavailable, Unavailable."""
+    return spooled(_stream_chunks(engine, selection, file_format))
 
 
 def export_gaps(engine: Engine, selection: Selection) -> Gaps:
-    """Return what the period and the platform of an export cannot tell."""
-    with _reading(engine, selection) as (cursor, values):
-        values |= {"platform": None, "asked": selection.platform}
-        return Gaps(*cursor.execute(_GAPS, values).fetchone())
+    """Count how many selected ads have the data that period and platform filters need."""
+    with _export_cursor(engine, selection) as (cursor, parameters):
+        parameters |= {"platform": None, "asked": selection.platform}
+        return Gaps(*cursor.execute(_COUNT_GAPS, parameters).fetchone())
 
 
-def _copied(engine: Engine, selection: Selection, file_format: FileFormat) -> Generator[bytes]:
-    """Yield the header only with the first rows, so that a query that fails begins no file."""
+def _stream_chunks(
+    engine: Engine, selection: Selection, file_format: FileFormat
+) -> Generator[bytes]:
+    """Yield the file. The header waits for the first rows, so a failed query starts no file."""
     names = ",".join(column.name for column in COLUMNS).encode() + b"\n"
     header = names if file_format is FileFormat.CSV else b""
     with (
-        _reading(engine, selection) as (cursor, values),
-        cursor.copy(_COPY[file_format].encode(), values) as rows,
+        _export_cursor(engine, selection) as (cursor, parameters),
+        cursor.copy(_COPY_BY_FORMAT[file_format].encode(), parameters) as rows,
     ):
         lines = iter(rows)
-        joined = iter(lambda: b"".join(islice(lines, LINES)), b"")
-        yield header + next(joined, b"")
-        while part := b"".join(islice(joined, _JOINS)):
-            yield part
+        batches = iter(lambda: b"".join(islice(lines, LINES)), b"")
+        yield header + next(batches, b"")
+        while chunk := b"".join(islice(batches, _BATCHES_PER_CHUNK)):
+            yield chunk
 
 
 @contextmanager
-def _reading(engine: Engine, selection: Selection) -> Iterator[tuple[Any, dict[str, object]]]:
-    """Yield a cursor that may take long, and the values that `_MATCHING` needs."""
+def _export_cursor(engine: Engine, selection: Selection) -> Iterator[tuple[Any, dict[str, object]]]:
+    """Yield a cursor with long timeouts, and the parameters of `_FILTER_SQL`."""
     listing = selection.bounds.listing
-    values: dict[str, object] = {
+    parameters: dict[str, object] = {
         "domain": selection.domain and selection.domain.name,
         "advertiser": selection.advertiser_id,
         "format": None if selection.format is None else FORMAT_CODES[selection.format],
@@ -314,10 +325,10 @@ def _reading(engine: Engine, selection: Selection) -> Iterator[tuple[Any, dict[s
         patient(raw),
         raw.cursor() as cursor,
     ):
-        cursor.execute(_BEGIN)
+        cursor.execute(_SET_EXPORT_OPTIONS)
         advertiser = selection.domain and selection.domain.advertiser_id
-        if advertiser and not cursor.execute(_HAS_ADS, values).rowcount:
-            values |= {"domain": None, "advertiser": advertiser}
-        if values["domain"]:
-            cursor.execute(_BY_PAGE)
-        yield cursor, values
+        if advertiser and not cursor.execute(_SELECT_HAS_ADS, parameters).rowcount:
+            parameters |= {"domain": None, "advertiser": advertiser}
+        if parameters["domain"]:
+            cursor.execute(_DISABLE_INDEX_SCANS)
+        yield cursor, parameters

@@ -1,14 +1,17 @@
-"""Numbers of ads by day, for a domain of any size: they are read from counters, not from ads.
+"""Count a domain's active, new and quiet ads, for pages, reports and the API.
 
-All of them are about one day, usually that of the last complete check. An ad is *active* if it was
-shown within the 30 days before, *new* if it was first shown within the last 7, and *gone quiet* if
-it stopped being active within the last 7. So these numbers always add up. Until the ads of a
-takedown return, only ads shown after it are active or new. Those that it ended in their first week
-have gone quiet without having been active a week earlier.
+Counts refer to one day, usually that of the last complete check (an update from Google's ad
+archive). An ad is *active* if it was shown in the 30 days before, *new* if it was first shown in
+the last 7, and *gone quiet* if it stopped being active in the last 7 (say, last shown 33 days ago).
+So last week's active ads, plus the new, minus the quiet, give today's active ads.
 
-Figures change every night without new data, and counting millions of rows takes seconds. `ad_days`
-turns them into short sums, but only by day, format and advertiser. A takedown changes no counter,
-so nothing has to be undone when ads return.
+In a *takedown*, almost all running ads leave the archive early. Until they return, only ads shown
+after the takedown are active or new. Ads taken down in their first week count as gone quiet
+although they were not active a week earlier.
+
+Counts change every night without new data, and scanning millions of ads takes seconds. So they are
+summed from `ad_days`, which counts the ads that started and ended per day, format and advertiser. A
+takedown leaves those counters alone, so nothing has to be undone when the ads return.
 """
 
 from collections.abc import Mapping, Sequence
@@ -30,23 +33,23 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.reading import planned_once
 
 MONTHS = 13
-"""Twelve whole months and the current one."""
+"""Monthly counts cover twelve whole months and the current one."""
 
 ALL_ADVERTISERS = ""
 """The counters of all advertisers together are stored under this ID."""
 
-# Every ad that was first shown later was also last shown later.
 HELD = "coalesce(sum(started) FILTER (WHERE day <= :until), 0)"
-"""From all rows of `ad_days`."""
+"""SQL for `Figures.held`. It needs the `ad_days` rows of all days."""
+# An ad that started after :until also ended after :quiet, so it can be subtracted from `active`.
 SUMS = """
 CAST(coalesce(sum(ended) FILTER (WHERE day > :quiet), 0)
     - coalesce(sum(started) FILTER (WHERE day > :until), 0) AS bigint) AS active,
 CAST(coalesce(sum(started) FILTER (WHERE day > :recent AND day <= :until), 0) AS bigint) AS new,
 CAST(coalesce(sum(ended) FILTER (WHERE day > :quieter AND day <= :quiet), 0) AS bigint) AS quiet
 """
-"""The other fields of `Figures`, from the rows of recent days."""
+"""SQL for the active, new and quiet counts. It needs only the `ad_days` rows of recent days."""
 
-_FIGURES = text(f"""
+_SELECT_FIGURES = text(f"""
 SELECT format, CAST({HELD} AS bigint) AS held, {SUMS}, CAST(
     coalesce(sum(started) FILTER (WHERE day > :week_ago AND day <= :recent), 0) AS bigint
 ) AS new_before_takedown
@@ -55,30 +58,30 @@ WHERE domain = :domain AND advertiser_id = :advertiser
 GROUP BY format ORDER BY format
 """)  # noqa: S608 -- our own names
 
-_CHECKED = planned_once("""
+_SELECT_AS_OF = planned_once("""
 SELECT coalesce((SELECT checked_at FROM domains WHERE domain = :domain), clock_timestamp()) AS at,
     (SELECT max(day) FROM takedowns WHERE domain = :domain) AS taken_down_on,
     (SELECT max(day) FROM removals WHERE domain = :domain) AS removed_on
 """)
 
-_MONTHS = text("""
+_COUNT_BY_MONTH = text("""
 SELECT CAST(date_trunc('month', day) AS date) AS month, CAST(sum(started) AS bigint) AS ads
 FROM ad_days
 WHERE domain = :domain AND advertiser_id = '' AND day BETWEEN :first AND :until
 GROUP BY 1
 """)
 
-_READ_BACK_TO = text("""
+_SELECT_OLDEST_END = text("""
 SELECT min(day) FROM ad_days
 WHERE domain = :domain AND advertiser_id = '' AND ended > 0 AND day > '-infinity'
 """)
 
 
 class Shown(StrEnum):
-    """Ads by when they were shown."""
+    """A category of ads, by when they were shown."""
 
     RUNNING = "running"
-    """Those behind the domain's count: see `ppcfetch.activity.running`."""
+    """Shown within three days and still in the archive; see `ppcfetch.activity.running`."""
     ACTIVE = "active"
     NEW = "new"
     QUIET = "quiet"
@@ -89,25 +92,25 @@ class Shown(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Figures:
-    """How many ads there were on a day."""
+    """The number of ads in each category, as of one day."""
 
     held: int = 0
-    """First shown until then."""
+    """All stored ads that had started by that day."""
     active: int = 0
     new: int = 0
     quiet: int = 0
     new_before_takedown: int = 0
-    """First shown within the last week, but not after a takedown. Only `read_figures` has it."""
+    """Ads that would be new but for a takedown. Only `read_figures` sets this."""
     running: int = 0
-    """Known only on a day that has `AsOf.running`."""
+    """Set only if `AsOf.running` was loaded."""
 
     @property
     def before(self) -> int:
-        """How many were active a week earlier."""
+        """How many ads were active a week earlier."""
         return self.active - self.new - self.new_before_takedown + self.quiet
 
     def of(self, shown: Shown) -> int:
-        """Return how many ads there were of a kind."""
+        """Return the number of ads in a category."""
         counts = {
             Shown.RUNNING: self.running,
             Shown.ACTIVE: self.active,
@@ -131,87 +134,88 @@ class Figures:
 
 @dataclass(frozen=True, slots=True)
 class Bounds:
-    """When ads were shown; a bound that is not set excludes none."""
+    """A filter on when ads were first and last shown. A bound of None excludes nothing."""
 
     first_after: datetime | None = None
     last_after: datetime | None = None
     last_until: datetime | None = None
-    """Ads without a date count as earlier."""
+    """Ads without a last date pass this bound."""
     listing: Listing | None = None
-    """Leaves out the ads that have left the archive, or began after the count."""
+    """Excludes ads that have left the archive, or began after the running ads were counted."""
 
 
 def new_from(checked_at: datetime) -> datetime:
-    """Return when an ad must have been first shown at the earliest to be new at a check."""
+    """Return the earliest `first_shown` with which an ad counts as new at a check."""
     return start_of(archive_day(checked_at) - RECENT + timedelta(days=1))
 
 
 @dataclass(frozen=True)
 class AsOf:
-    """The day that numbers are about, and the last one that counts at all."""
+    """The day that counts refer to, and the cut-off dates that follow from it."""
 
     day: date
     until: date = date.max
-    """Later for the last check than `day`, since ads may be found while a new check runs."""
+    """Ads that started later are ignored. Unlimited by default, as a new check may be adding
+    ads."""
     taken_down_on: date | None = None
-    """The day of a takedown that still lasts."""
+    """The day of an ongoing takedown."""
     removed_on: date | None = None
     """The day of a takedown whose ads are still gone, even if new ads have ended it."""
     running: RunningAds | None = field(default=None, compare=False)
-    """None in the past, and unless `ppcfetch.catalogue.running` has read them."""
+    """Loaded by `ppcfetch.catalogue.running`; always None for a past day."""
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "removed_on", self.removed_on or self.taken_down_on)
 
     @classmethod
     def past(cls, day: date) -> "AsOf":
-        """Return a day in the past, as if nothing had happened since."""
+        """Return the view from a past day, which ignores everything that has happened since."""
         return cls(day, day)
 
     @cached_property
     def recent(self) -> date:
-        """Ads that were first shown later are new."""
+        """The cut-off for new ads, which were first shown after this day."""
         return max(self.day - RECENT, self.removed_on or date.min)
 
     @cached_property
     def quiet(self) -> date:
-        """Ads that were last shown later are active."""
+        """The cut-off for active ads, which were last shown after this day."""
         return max(self.day - ACTIVE, self.removed_on or date.min)
 
     @cached_property
     def quieter(self) -> date:
-        """Ads that were last shown between this day and the one before have gone quiet."""
+        """The cut-off for ads gone quiet: last shown after this day, but not after `quiet`."""
         week_ago = self.day - RECENT
         if self.removed_on and self.removed_on <= week_ago:
             return max(week_ago - ACTIVE, self.removed_on)
         return week_ago - ACTIVE
 
     def has_ended(self, last_shown: datetime | None) -> bool:
-        """Return whether an ad is not among the running ones, or was taken down."""
+        """Return whether an ad was last shown too long ago to be running, or was taken down."""
         day = archive_day(last_shown) if last_shown else date.min
         return day < self.day - LAG or day <= (self.removed_on or date.min)
 
     def kinds(self, ad: Ad) -> Sequence[Shown]:
-        """Return among which ads an ad is counted."""
+        """Return all categories that an ad belongs to, except `RUNNING` (see `is_running`)."""
         first = archive_day(ad.first_shown) if ad.first_shown else None
         last = archive_day(ad.last_shown) if ad.last_shown else date.min
         if first is not None and first > self.until:
             return ()
         if last <= self.quieter:
-            return _EARLIER
+            return _EARLIER_KINDS
         if last <= self.quiet:
-            return _QUIET
-        return _NEW if first is not None and first > self.recent else _ACTIVE
+            return _QUIET_KINDS
+        return _NEW_KINDS if first is not None and first > self.recent else _ACTIVE_KINDS
 
     def is_running(self, ad: Ad, last_fetch_id: int) -> bool:
-        """Return whether an ad is among the running ones, given the last check that found it."""
+        """Return whether an ad is running. `last_fetch_id` is the last check that found it."""
         running, last = self.running, ad.last_shown
         if running is None or last is None or last < running.since:
             return False
         return running.listing.has(ad, last_fetch_id)
 
     def bounds(self, shown: Shown) -> Bounds:
-        """Return when the ads were shown that are counted as something, as `kinds` says."""
+        """Return the date filter that selects a category's ads, consistently with `kinds`."""
         match shown:
             case Shown.RUNNING:
                 running = self.running or RunningAds(start_of(self.day - LAG))
@@ -230,56 +234,54 @@ class AsOf:
                 return Bounds()
 
     def is_new(self, first_shown: datetime | None) -> bool:
-        """Return whether ads are new of which the first was shown then."""
+        """Return whether an ad that was first shown at this time counts as new."""
         return first_shown is not None and archive_day(first_shown) > self.recent
 
     @property
     def values(self) -> dict[str, date]:
-        """What `SUMS` compares days with."""
+        """The SQL parameters of `SUMS`."""
         names = ("until", "recent", "quiet", "quieter")
         return {name: getattr(self, name) for name in names}
 
 
-_EARLIER = (Shown.EARLIER, Shown.ALL)
-_QUIET = (Shown.QUIET, *_EARLIER)
-_ACTIVE = (Shown.ACTIVE, Shown.ALL)
-_NEW = (Shown.NEW, *_ACTIVE)
+_EARLIER_KINDS = (Shown.EARLIER, Shown.ALL)
+_QUIET_KINDS = (Shown.QUIET, *_EARLIER_KINDS)
+_ACTIVE_KINDS = (Shown.ACTIVE, Shown.ALL)
+_NEW_KINDS = (Shown.NEW, *_ACTIVE_KINDS)
 
 
 def read_as_of(connection: Connection, domain: DomainName) -> AsOf:
-    """Return the day that a domain's numbers are about: that of its last complete check."""
-    checked = connection.execute(_CHECKED, {"domain": domain.name}).one()
-    return AsOf(
-        archive_day(checked.at), taken_down_on=checked.taken_down_on, removed_on=checked.removed_on
-    )
+    """Return the `AsOf` of a domain's last complete check, or of today if there is none."""
+    row = connection.execute(_SELECT_AS_OF, {"domain": domain.name}).one()
+    return AsOf(archive_day(row.at), taken_down_on=row.taken_down_on, removed_on=row.removed_on)
 
 
 def read_figures(
     connection: Connection, domain: DomainName, as_of: AsOf, advertiser_id: str = ALL_ADVERTISERS
 ) -> Mapping[AdFormat, Figures]:
     """Return the figures of a domain, or of one of its advertisers, by format."""
-    values = {"domain": domain.name, "advertiser": advertiser_id, **as_of.values}
-    values["week_ago"] = as_of.day - RECENT
-    found: dict[AdFormat, Figures] = {}
-    for row in connection.execute(_FIGURES, values):
+    parameters = {"domain": domain.name, "advertiser": advertiser_id, **as_of.values}
+    parameters["week_ago"] = as_of.day - RECENT
+    by_format: dict[AdFormat, Figures] = {}
+    for row in connection.execute(_SELECT_FIGURES, parameters):
         ad_format = FORMATS.get(row.format, AdFormat.UNKNOWN)
         figures = Figures(row.held, row.active, row.new, row.quiet, row.new_before_takedown)
-        found[ad_format] = found.get(ad_format, Figures()) + figures
+        by_format[ad_format] = by_format.get(ad_format, Figures()) + figures
     if as_of.running is None:
-        return found
-    all_ads = as_of.running
-    running = all_ads.ads.get(advertiser_id, {}) if advertiser_id else all_ads.by_format
-    return {name: replace(one, running=running.get(name, 0)) for name, one in found.items()}
+        return by_format
+    all_running = as_of.running
+    running = all_running.ads.get(advertiser_id, {}) if advertiser_id else all_running.by_format
+    return {key: replace(counts, running=running.get(key, 0)) for key, counts in by_format.items()}
 
 
 def read_months(connection: Connection, domain: DomainName, as_of: AsOf) -> Mapping[date, int]:
-    """Return how many ads were first shown in each of the last months, by its first day."""
+    """Count the ads first shown in each recent month, keyed by the month's first day."""
     months = [as_of.day.replace(day=1)]
     while len(months) < MONTHS:
         months.append((months[-1] - timedelta(days=1)).replace(day=1))
-    values = {"domain": domain.name, "first": months[-1], "until": as_of.until}
-    counted = {row.month: row.ads for row in connection.execute(_MONTHS, values)}
-    return {month: counted.get(month, 0) for month in reversed(months)}
+    parameters = {"domain": domain.name, "first": months[-1], "until": as_of.until}
+    ads_by_month = {row.month: row.ads for row in connection.execute(_COUNT_BY_MONTH, parameters)}
+    return {month: ads_by_month.get(month, 0) for month in reversed(months)}
 
 
 def read_back_to(connection: Connection, domain: DomainName) -> date | None:
@@ -288,5 +290,5 @@ def read_back_to(connection: Connection, domain: DomainName) -> date | None:
     The archive lists the most recently shown ads first. So while a domain is read for the first
     time, everything that was last shown after this day is stored.
     """
-    found: date | None = connection.scalar(_READ_BACK_TO, {"domain": domain.name})
-    return found
+    oldest_day: date | None = connection.scalar(_SELECT_OLDEST_END, {"domain": domain.name})
+    return oldest_day

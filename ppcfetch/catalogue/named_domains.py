@@ -1,4 +1,7 @@
-"""Where an advertiser's ads lead by their own words: the archive lists them without a domain."""
+"""Find the domains that an advertiser's ads lead to, from the URLs in the ads themselves.
+
+The advertiser's page needs this because Google's ad archive lists its ads without a domain.
+"""
 
 from dataclasses import dataclass
 from datetime import datetime
@@ -10,7 +13,8 @@ from ppcfetch.domains.domain_name import DomainName
 
 MOST = 50
 
-_NAMED = text("""
+# One row per domain that the ads name. Each row also carries the totals over all domains.
+_COUNT_BY_NAMED_DOMAIN = text("""
 SELECT *, count(*) OVER () AS domains, count(*) FILTER (WHERE active > 0) OVER () AS active_domains,
     CAST(sum(ads) OVER () AS bigint) AS all_ads
 FROM (
@@ -40,37 +44,44 @@ class NamedDomain:
     active: int
     last_shown: datetime | None
     usual: str | None
-    """Their most frequent headline."""
+    """The most frequent headline of these ads."""
     is_exact: bool
-    """False if it was only read from pictures."""
+    """False if the domain is known only from OCR."""
 
 
 @dataclass(frozen=True, slots=True)
 class NamedDomains:
-    """The domains that an advertiser's read ads name."""
+    """The domains named in an advertiser's ads, as far as their content has been read."""
 
     rows: tuple[NamedDomain, ...] = ()
     """At most `MOST`, the most active first."""
     count: int = 0
     active: int = 0
-    """Domains that active ads name."""
+    """The number of domains that active ads name."""
     ads: int = 0
-    """Ads that name any."""
+    """The number of ads that name a domain."""
 
 
 def read_named_domains(connection: Connection, advertiser_id: str, as_of: AsOf) -> NamedDomains:
-    """Count the ads of an advertiser's own checks by the domain that they name."""
-    values = {
+    """Count the ads that are stored under an advertiser, by the domain that they name."""
+    parameters = {
         "target": advertiser_id,
         "quiet": as_of.bounds(Shown.ACTIVE).last_after,
         "until": end_of(as_of.until),
         "most": MOST,
     }
-    rows = connection.execute(_NAMED, values).all()
+    rows = connection.execute(_COUNT_BY_NAMED_DOMAIN, parameters).all()
     if not rows:
         return NamedDomains()
-    named = tuple(
-        NamedDomain(DomainName(r.named_domain), r.ads, r.active, r.last_shown, r.usual, r.is_exact)
-        for r in rows
+    domains = tuple(
+        NamedDomain(
+            DomainName(row.named_domain),
+            row.ads,
+            row.active,
+            row.last_shown,
+            row.usual,
+            row.is_exact,
+        )
+        for row in rows
     )
-    return NamedDomains(named, rows[0].domains, rows[0].active_domains, rows[0].all_ads)
+    return NamedDomains(domains, rows[0].domains, rows[0].active_domains, rows[0].all_ads)

@@ -1,4 +1,7 @@
-"""Many domains in one table, a row for each."""
+"""Summarise many domains in a table with one row each, for the CLI and the API.
+
+A check is an update of a domain's ads. `figures` defines active, new and gone quiet.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -13,9 +16,10 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import is_domain_sql
 
 BATCH = 500
-"""Domains that are read at once."""
+"""This many domains are read per query."""
 
-_ROWS = text(f"""
+# One row per requested domain, in the given order, with its totals and its largest advertiser.
+_SELECT_OVERVIEW_ROWS = text(f"""
 SELECT date_trunc('second', domains.checked_at) AS checked_at, domains.ads, domains.advertisers,
     {archive_day_sql("range.first_shown")} AS first_shown,
     {archive_day_sql("range.last_shown")} AS last_shown,
@@ -42,7 +46,7 @@ LEFT JOIN LATERAL (
 ORDER BY asked.place
 """)  # noqa: S608 -- our own text
 
-_AFTER = text(f"""
+_SELECT_CHECKED_DOMAINS = text(f"""
 SELECT domain FROM domains
 WHERE domain > :after AND checked_at IS NOT NULL AND {is_domain_sql("domain")}
 ORDER BY domain LIMIT :count
@@ -51,7 +55,7 @@ ORDER BY domain LIMIT :count
 
 @dataclass(frozen=True, slots=True)
 class DomainRow:
-    """A domain's numbers, as of its last complete check. None stands for what is not known."""
+    """A domain's numbers, as of its last complete check. None means unknown."""
 
     domain: str
     checked_at: datetime | None
@@ -61,25 +65,27 @@ class DomainRow:
     ads: int | None
     advertisers: int | None
     largest_advertiser: str | None
-    """The one with the most active ads."""
+    """The name, or else the ID, of the advertiser with the most active ads."""
     first_shown: date | None
     last_shown: date | None
     active_advertisers: int | None = None
-    """Those of `advertisers` that have active ads."""
+    """How many of the advertisers have active ads."""
     running_ads: int | None = None
 
 
 def read_rows(connection: Connection, domains: Sequence[DomainName]) -> Sequence[DomainRow]:
     """Return a row for each domain in the same order, also for those never checked."""
     figures = figures_of_all(connection, domains)
-    rows = connection.execute(_ROWS, {"domains": [domain.name for domain in domains]})
+    rows = connection.execute(
+        _SELECT_OVERVIEW_ROWS, {"domains": [domain.name for domain in domains]}
+    )
     return [
         DomainRow(
             domain=domain.name,
             checked_at=row.checked_at,
-            active=found.active if row.checked_at else None,
-            new=found.new if row.checked_at else None,
-            gone_quiet=found.quiet if row.checked_at else None,
+            active=counts.active if row.checked_at else None,
+            new=counts.new if row.checked_at else None,
+            gone_quiet=counts.quiet if row.checked_at else None,
             ads=row.ads if row.checked_at else None,
             advertisers=row.advertisers if row.checked_at else None,
             largest_advertiser=row.advertiser,
@@ -89,11 +95,11 @@ def read_rows(connection: Connection, domains: Sequence[DomainName]) -> Sequence
             running_ads=row.running_ads,
         )
         for domain, row in zip(domains, rows, strict=True)
-        for found in [figures.get(domain, Figures())]
+        for counts in [figures.get(domain, Figures())]
     ]
 
 
 def checked_domains(connection: Connection, after: str = "") -> Sequence[DomainName]:
-    """Return the next domains that were ever checked to their end, by name."""
-    names = connection.scalars(_AFTER, {"after": after, "count": BATCH})
+    """Return the next batch of domains that have a complete check, in alphabetical order."""
+    names = connection.scalars(_SELECT_CHECKED_DOMAINS, {"after": after, "count": BATCH})
     return list(map(DomainName, names))

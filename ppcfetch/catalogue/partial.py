@@ -1,4 +1,7 @@
-"""Targets of which only the newest ads were read, so that files and the API can say so."""
+"""Find targets (domains or advertisers) for which only the newest ads were fetched.
+
+Exports and the API use this to warn that their results are incomplete.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -10,19 +13,19 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import is_domain_sql
 from ppcfetch.words import _
 
-_PARTLY_READ = """
+_PARTLY_CHECKED_SQL = """
 SELECT domain, ads, checked_at IS NOT NULL AS was_complete FROM domains
 WHERE {} AND ads > 0
     AND (checked_at IS NULL OR EXISTS (SELECT FROM stopped_checks WHERE domain = domains.domain))
 ORDER BY domain
 """
-_OF_NAMED = text(_PARTLY_READ.format("domain = ANY(CAST(:domains AS text[]))"))
-_OF_ALL = text(_PARTLY_READ.format(is_domain_sql("domain")))
+_SELECT_AMONG_TARGETS = text(_PARTLY_CHECKED_SQL.format("domain = ANY(CAST(:domains AS text[]))"))
+_SELECT_AMONG_ALL = text(_PARTLY_CHECKED_SQL.format(is_domain_sql("domain")))
 
 
 @dataclass(frozen=True, slots=True)
-class _PartlyRead:
-    """A target without a complete check, or whose latest check has stopped at its ceiling."""
+class _PartlyChecked:
+    """A target without a complete check, or whose latest check stopped at its spending limit."""
 
     target: DomainName
     ads: int
@@ -38,8 +41,10 @@ class _PartlyRead:
 
 def read_partly_read(
     connection: Connection, targets: Sequence[DomainName] | None
-) -> Sequence[_PartlyRead]:
-    """Return which of some targets, or with None of all domains, were only partly read."""
+) -> Sequence[_PartlyChecked]:
+    """Return the partly checked targets among `targets`, or among all domains for None."""
     names = [target.name for target in targets or ()]
-    rows = connection.execute(_OF_ALL if targets is None else _OF_NAMED, {"domains": names})
-    return [_PartlyRead(DomainName(row.domain), row.ads, row.was_complete) for row in rows]
+    rows = connection.execute(
+        _SELECT_AMONG_ALL if targets is None else _SELECT_AMONG_TARGETS, {"domains": names}
+    )
+    return [_PartlyChecked(DomainName(row.domain), row.ads, row.was_complete) for row in rows]

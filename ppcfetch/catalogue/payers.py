@@ -1,4 +1,9 @@
-"""Who pays for the ads of a domain. `ppcfetch.verdicts` says whose accounts they are."""
+"""List a domain's advertisers ("payers" in older names), with their ad counts and verdicts.
+
+A verdict says whether an advertiser is the domain's own account, a partner or somebody else; see
+`ppcfetch.verdicts`. Verdicts differ between users, so functions take a `viewer`: a user's ID, or
+None for an anonymous visitor.
+"""
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -25,11 +30,11 @@ from ppcfetch.words import plain
 
 DAY = timedelta(days=1)
 ELSEWHERE = 20
-"""The most other domains of an advertiser that are looked at."""
+"""At most this many of an advertiser's other domains are loaded."""
 
 
 def other_domains_sql(row: str) -> str:
-    """Return SQL for what else the advertiser in a row of `domain_advertisers` pays for."""
+    """Return SQL for an advertiser's other domains. `row` is an alias of `domain_advertisers`."""
     return f"""ARRAY(
         SELECT domain FROM domain_advertisers
         WHERE advertiser_id = {row}.advertiser_id AND domain <> {row}.domain
@@ -38,8 +43,9 @@ def other_domains_sql(row: str) -> str:
     )"""  # noqa: S608 -- our own names
 
 
-# For each of them, the same few rows are read, however many ads they have.
-_PAYERS = f"""
+# One row for each of the :count largest advertisers and those in :also, with its ad counts. These
+# are summed from the daily counters in `ad_days`, so the cost does not grow with the number of ads.
+_SELECT_ADVERTISERS = f"""
 WITH listed AS MATERIALIZED (
     (
         SELECT * FROM domain_advertisers WHERE domain = :domain
@@ -62,10 +68,10 @@ CROSS JOIN LATERAL (
 ) counted
 ORDER BY active DESC, listed.last_shown DESC NULLS LAST, listed.ads DESC, listed.advertiser_id
 """  # noqa: S608 -- our own names
-_parsed = cache(text)
-_ALL_BUT_LATER = "listed.ads - coalesce(sum(started) FILTER (WHERE day > :until), 0)"
+_cached_text = cache(text)
+_TOTAL_MINUS_LATER_SQL = "listed.ads - coalesce(sum(started) FILTER (WHERE day > :until), 0)"
 
-_ACTIVE = planned_once(f"""
+_COUNT_OTHER_ACTIVE = planned_once(f"""
 SELECT count(*) FROM domain_advertisers
 WHERE domain = :domain AND last_shown >= {start_of_sql("CAST(:since AS date)")}
     AND (first_shown IS NULL OR first_shown < {start_of_sql("CAST(:until AS date) + 1")})
@@ -88,48 +94,50 @@ class Payer:
     elsewhere: tuple[DomainName, ...] = ()
     """Other domains that it advertises, those with the most ads first, at most `ELSEWHERE`."""
     verdict: Verdict | None = None
-    """None if it is not reviewed."""
+    """None if neither a user nor the automatic rule has decided."""
     evidence: Evidence | None = None
     named: DomainName | None = None
-    """The other domain whose name it has."""
+    """Another domain that it advertises and that matches its name."""
     set_by: int | None = None
-    """The user who said whose account it is."""
+    """The ID of the user who gave the verdict."""
     set_at: datetime | None = None
     is_hearsay: bool = False
-    """Always false: another user's verdict does not count."""
+    """Always false, since unrelated users' verdicts do not count. Kept for compatibility."""
     account: Account = Account()
-    """What the verdict and the fields after it come from."""
+    """The data from which `as_account` derived the verdict fields above."""
     twin_name: str | None = None
-    """Its name with a part of its ID, if another advertiser has the same."""
+    """Set if another advertiser has the same name: "Oak Ltd (ID …123456)"."""
 
     @property
     def label(self) -> str:
-        """What people read as its name."""
+        """The name to display."""
         return self.twin_name or plain(self.name) or self.advertiser_id
 
     @property
     def suggested(self) -> Verdict | None:
-        """The likeliest verdict, if it is not reviewed."""
+        """The likeliest verdict, or None if the advertiser already has a verdict."""
         return None if self.verdict else suggest(self.account.record, len(self.elsewhere))
 
     def as_account(self, account: Account) -> "Payer":
-        """Return the advertiser as the viewer of an account sees it."""
-        said = account.said
-        named = None
+        """Return a copy whose verdict fields are filled in from `account`."""
+        user_verdict = account.said
+        namesake = None
         if not account.evidence:
-            named = next((one for one in self.elsewhere if has_name_of(self.name, one)), None)
+            namesake = next(
+                (domain for domain in self.elsewhere if has_name_of(self.name, domain)), None
+            )
         return replace(
             self,
             account=account,
             verdict=account.verdict,
-            evidence=Evidence.OTHER_NAME if named else account.evidence,
-            named=named,
-            set_by=said.set_by if said else None,
-            set_at=said.set_at if said else None,
+            evidence=Evidence.OTHER_NAME if namesake else account.evidence,
+            named=namesake,
+            set_by=user_verdict.set_by if user_verdict else None,
+            set_at=user_verdict.set_at if user_verdict else None,
         )
 
     def without_hearsay(self, domain: DomainName) -> "Payer":  # noqa: ARG002
-        """Return the advertiser as it is, for programs that call this."""
+        """Return the advertiser unchanged. Kept for compatibility."""
         return self
 
 
@@ -144,74 +152,91 @@ def read_payers(  # noqa: PLR0913 - keywords with defaults
     only_recent: bool = False,
     viewer: int | None = None,
 ) -> Sequence[Payer]:
-    """Return the advertisers with the most ads, and some others; those with active ads first.
+    """Return the `count` largest advertisers and those with IDs in `also`, most active first.
 
-    To count all ads of one format, the rows of all days are read. `only_recent` leaves this number
-    out. For all formats together, the rows of recent days are enough.
+    With `ad_format`, the total number of ads (`Figures.held`) needs the counters of all days;
+    `only_recent` skips that work and leaves it at 0. Otherwise recent days are enough.
     """
-    is_short = ad_format is None or only_recent
+    recent_days_suffice = ad_format is None or only_recent
     formats = AdFormat if ad_format is None else (ad_format,)
-    values = {
+    parameters = {
         "domain": domain.name,
         "count": count,
         "also": list(also),
-        "formats": [FORMAT_CODES[one] for one in formats],
-        "since": as_of.quieter if is_short else "-infinity",
+        "formats": [FORMAT_CODES[kind] for kind in formats],
+        "since": as_of.quieter if recent_days_suffice else "-infinity",
         **as_of.values,
     }
-    held = _ALL_BUT_LATER if ad_format is None else "0" if only_recent else HELD
-    statement = _PAYERS.format(held=held)
-    payers = [
-        _payer(row, as_of.running.of(row.advertiser_id, ad_format) if as_of.running else 0)
-        for row in as_named_tuples(connection.execute(_parsed(statement), values).all())
+    total_sql = _TOTAL_MINUS_LATER_SQL if ad_format is None else "0" if only_recent else HELD
+    statement = _SELECT_ADVERTISERS.format(held=total_sql)
+    advertisers = [
+        _advertiser_from_row(
+            row, as_of.running.of(row.advertiser_id, ad_format) if as_of.running else 0
+        )
+        for row in as_named_tuples(connection.execute(_cached_text(statement), parameters).all())
     ]
     return [
-        payer for _domain, payer in identify(connection, [(domain, one) for one in payers], viewer)
+        advertiser
+        for _domain, advertiser in identify(
+            connection, [(domain, advertiser) for advertiser in advertisers], viewer
+        )
     ]
 
 
 def identify(
     connection: Connection, payers: Sequence[tuple[DomainName, Payer]], viewer: int | None
 ) -> Sequence[tuple[DomainName, Payer]]:
-    """Return advertisers of domains with whose accounts they are, and with equal names marked."""
-    keys = [(domain.name, payer.advertiser_id) for domain, payer in payers]
+    """Add the viewer's verdicts and unambiguous names to (domain, advertiser) pairs."""
+    keys = [(domain.name, advertiser.advertiser_id) for domain, advertiser in payers]
     accounts = read_accounts(connection, keys, viewer)
-    twins = read_twins(connection, {payer.advertiser_id for _domain, payer in payers})
+    unique_names = read_twins(
+        connection, {advertiser.advertiser_id for _domain, advertiser in payers}
+    )
     return [
-        (domain, replace(payer, twin_name=twins.get(key[1])).as_account(accounts[key]))
-        for key, (domain, payer) in zip(keys, payers, strict=True)
+        (domain, replace(advertiser, twin_name=unique_names.get(key[1])).as_account(accounts[key]))
+        for key, (domain, advertiser) in zip(keys, payers, strict=True)
     ]
 
 
 def with_own_verdicts(
     connection: Connection, domain: DomainName, payers: Sequence[Payer], viewer: int | None
 ) -> Sequence[Payer]:
-    """Return advertisers that were read for a visitor as a person sees them."""
-    records = {(domain.name, one.advertiser_id): one.account.record for one in payers}
+    """Apply the viewer's verdicts to advertisers that were loaded for an anonymous visitor."""
+    records = {
+        (domain.name, advertiser.advertiser_id): advertiser.account.record for advertiser in payers
+    }
     accounts = seen_by(connection, records, viewer)
-    return [one.as_account(accounts[domain.name, one.advertiser_id]) for one in payers]
+    return [
+        advertiser.as_account(accounts[domain.name, advertiser.advertiser_id])
+        for advertiser in payers
+    ]
 
 
 def twins_among(payers: Collection[Payer]) -> Mapping[str, str]:
-    """Return what to call those of some advertisers whose name another one has too."""
-    return {one.advertiser_id: one.twin_name for one in payers if one.twin_name}
+    """Return unambiguous names by ID, for the advertisers that share their name with another."""
+    return {
+        advertiser.advertiser_id: advertiser.twin_name
+        for advertiser in payers
+        if advertiser.twin_name
+    }
 
 
 def count_active_payers(
     connection: Connection, domain: DomainName, as_of: AsOf, payers: Collection[Payer]
 ) -> int:
-    """Return how many advertisers had active ads on a day.
+    """Count the domain's advertisers that had active ads (shown within 30 days) as of a day.
 
-    Of `payers` that is known. Others count if the day is between their first and last ads.
+    For `payers`, the exact figures decide. Any other advertiser counts if the time from its first
+    ad to its last overlaps those 30 days.
     """
-    values = {
+    parameters = {
         "domain": domain.name,
         "since": as_of.quiet + DAY,
         "until": as_of.until,
-        "counted": [payer.advertiser_id for payer in payers],
+        "counted": [advertiser.advertiser_id for advertiser in payers],
     }
-    others: int = connection.execute(_ACTIVE, values).scalar_one()
-    return others + sum(payer.figures.active > 0 for payer in payers)
+    other_count: int = connection.execute(_COUNT_OTHER_ACTIVE, parameters).scalar_one()
+    return other_count + sum(advertiser.figures.active > 0 for advertiser in payers)
 
 
 def has_name_of(name: str | None, domain: DomainName) -> bool:
@@ -219,7 +244,7 @@ def has_name_of(name: str | None, domain: DomainName) -> bool:
     return likeness(name, domain) is Likeness.SAME
 
 
-def _payer(row: Row[Any], running: int) -> Payer:
+def _advertiser_from_row(row: Row[Any], running: int) -> Payer:
     return Payer(
         advertiser_id=row.advertiser_id,
         name=row.name,

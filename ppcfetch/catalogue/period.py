@@ -1,4 +1,4 @@
-"""A period of the archive's days, by which ads are chosen."""
+"""A date range for filtering ads, in the Pacific days that Google's ad archive uses."""
 
 import re
 from contextlib import suppress
@@ -10,25 +10,24 @@ from ppcfetch.days import archive_day, end_of, start_of
 from ppcfetch.errors import InvalidFilter
 from ppcfetch.words import _, day
 
-_DAY = re.compile("[0-9]{4}-[0-9]{2}-[0-9]{2}")
-_QUOTED = 40
+_DAY_PATTERN = re.compile("[0-9]{4}-[0-9]{2}-[0-9]{2}")
+_MAX_QUOTED_LENGTH = 40
 
 LOOKED_AT = 20_000
-"""Ads that a page goes through where neither counters nor an index can tell which ones match.
+"""A page scans about this many ads at most when no counter or index can answer its filters.
 
-A period's count is exact by itself. Combined with a view such as Active, the count covers so many.
-"""
+A period alone is counted exactly. This limits its count if combined with a view such as Active."""
 
 OVERLAPS = """
 (last_shown < CAST(:period_start AS timestamptz)) IS NOT TRUE
     AND (first_shown > CAST(:period_end AS timestamptz)) IS NOT TRUE
 """
-"""`Period.has` for a row of `ads`, with `Period.values`."""
+"""The SQL version of `Period.has` for a row of `ads`. Bind `Period.values`."""
 
 
 @dataclass(frozen=True, slots=True)
 class Period:
-    """Pacific days, both included; an end that is None is open. It is false if both are.
+    """An inclusive range of days. None leaves an end open; with both open, the period is falsy.
 
     Raises: InvalidFilter if it ends before it begins.
     """
@@ -57,7 +56,7 @@ class Period:
         return _("{} to {}").format(day(self.first), day(self.last))
 
     def has(self, ad: Ad) -> bool:
-        """Return whether the time of an ad overlaps. A date that is unknown rules out nothing."""
+        """Return whether an ad's dates overlap the period. A missing date never excludes it."""
         is_over = self.first and ad.last_shown and archive_day(ad.last_shown) < self.first
         is_later = self.last and ad.first_shown and archive_day(ad.first_shown) > self.last
         return not (is_over or is_later)
@@ -74,17 +73,17 @@ class Period:
 
     @property
     def values(self) -> dict[str, datetime | None]:
-        """What `OVERLAPS` compares with."""
+        """The SQL parameters of `OVERLAPS`."""
         return {"period_start": self.start, "period_end": self.end}
 
 
 def parse_day(typed: str | None) -> date | None:
-    """Return the day of a text such as 2026-11-30, None for an empty one. Raises: InvalidFilter."""
+    """Parse a date such as 2026-11-30; empty input gives None. Raises: InvalidFilter."""
     typed = (typed or "").strip()
     if not typed:
         return None
-    if _DAY.fullmatch(typed):
+    if _DAY_PATTERN.fullmatch(typed):
         with suppress(ValueError):
             return date.fromisoformat(typed)
     problem = _("{} is not a day; write year, month and day, such as 2026-11-30.")
-    raise InvalidFilter(problem.format(repr(typed[:_QUOTED])))
+    raise InvalidFilter(problem.format(repr(typed[:_MAX_QUOTED_LENGTH])))

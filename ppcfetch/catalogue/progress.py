@@ -1,4 +1,9 @@
-"""What changes on a domain's page while a fetch runs: its counters, its fetches and the queue."""
+"""Read the live part of a domain's page: its totals, latest checks and position in the queue.
+
+The page polls this during a check (`Fetch` in code), an update of its ads from Google's ad archive.
+A check runs as a job in the interactive or the bulk pool of workers. `lease` is how long a worker
+may go without a heartbeat before it counts as gone.
+"""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
@@ -23,24 +28,25 @@ from ppcfetch.verdicts.store import version_of
 
 FETCHES = 10
 
-# Every page of ads that is stored updates the domain's row, and so its xmin.
-_REVISION = f"""
+# A revision is a string that changes with a domain's data, like an ETag. Storing a page of ads
+# updates the domain's row, and so its xmin.
+_REVISION_SQL = f"""
 concat(domains.xmin, ' ', domains.created_at, ' ', {version_of("domains.domain")}, ARRAY(
     SELECT mark FROM revisions WHERE domain IN (domains.domain, '') ORDER BY domain, mark
 ))
 """  # noqa: S608 -- our own text
 
-_REVISIONS = planned_once(f"""
-SELECT domain, {_REVISION} FROM domains WHERE domain = ANY(CAST(:domains AS text[]))
+_SELECT_REVISIONS = planned_once(f"""
+SELECT domain, {_REVISION_SQL} FROM domains WHERE domain = ANY(CAST(:domains AS text[]))
 """)  # noqa: S608 -- our own text
 
-# The left join returns the time even if the domain is unknown. A page links to other domains, so
-# its revision also has a checksum of the unlisted ones.
-_DOMAIN = planned_once(f"""
+# One row: the domain's totals, revision and pending jobs. The left join returns the time even for
+# an unknown domain. Pages link to other domains, so the revision has a checksum of unlisted ones.
+_SELECT_DOMAIN = planned_once(f"""
 SELECT clock.now, domains.domain, checked_at, attempted_at, complete_fetch_id, total_lower,
     total_upper, ads, advertisers,
     concat(
-        {_REVISION}, (SELECT sum(hashtextextended(domain, 0)) FROM unlisted_domains)
+        {_REVISION_SQL}, (SELECT sum(hashtextextended(domain, 0)) FROM unlisted_domains)
     ) AS revision,
     (
         SELECT pool FROM jobs
@@ -59,21 +65,21 @@ FROM (SELECT clock_timestamp() AS now) clock
 LEFT JOIN domains ON domain = :domain
 """)  # noqa: S608 -- our own text
 
-_FETCHES = planned_once(f"""
+_SELECT_LATEST_FETCHES = planned_once(f"""
 SELECT {FETCH_COLUMNS} FROM fetches WHERE domain = :domain ORDER BY id DESC LIMIT :count
 """)  # noqa: S608 -- our own names
 
 FETCH = text(f"SELECT {FETCH_COLUMNS} FROM fetches WHERE id = :id")  # noqa: S608 -- our own names
 
-_READ = planned_once(
+_COUNT_READ_ADS = planned_once(
     "SELECT count(*) FROM ad_content WHERE domain = :domain AND state <> 'waiting'"
 )
 
 MAX_AHEAD = 1000
-"""The most jobs that are counted to find a position in the queue."""
+"""Counting the jobs ahead in the queue stops at this number."""
 
-# A job whose worker has gone waits for another one.
-_JOB = text("""
+# The job, if it is waiting: either queued, or running under a worker whose lease has expired.
+_SELECT_WAITING_JOB = text("""
 SELECT id, pool, CASE state WHEN 'queued' THEN due_at ELSE beat_at + CAST(:lease AS interval) END
     AS due_at, error, wait_reason, admitted, turn, progressed_at, requester
 FROM jobs
@@ -82,8 +88,9 @@ WHERE id = :id AND (state = 'queued' OR (
 ))
 """)
 
-# Admitted jobs come first, by the time they are due; the others follow in the order of their turns.
-_AHEAD = text("""
+# Counts the queued jobs before this one. Admitted jobs (released to the workers) come first, by due
+# time. The others follow by `turn`, their position in the round-robin among requesters.
+_COUNT_JOBS_AHEAD = text("""
 SELECT (
     SELECT count(*) FROM (
         SELECT id, due_at, state FROM jobs
@@ -101,8 +108,8 @@ SELECT (
 )
 """)
 
-# A worker that has just started may not have said so yet, but its jobs have.
-_WORKERS = text("""
+# A worker that has just started may not have registered yet, so holders of running jobs count too.
+_COUNT_LIVE_WORKERS = text("""
 SELECT count(*) FROM (
     SELECT holder FROM jobs
     WHERE pool = :pool AND state = 'running'
@@ -113,20 +120,20 @@ SELECT count(*) FROM (
 ) alive
 """)
 
-_RUNNING = text("""
+_COUNT_RUNNING_JOBS = text("""
 SELECT count(*) FROM jobs
 WHERE pool = :pool AND state = 'running'
     AND beat_at > clock_timestamp() - CAST(:lease AS interval)
 """)
 
-# An alarm, or a problem that may become one, says that no job of the pool can start.
-_IS_BLOCKED = text("""
+# Whether an open alarm, even one that is not raised yet, shows that the pool cannot start jobs.
+_SELECT_IS_POOL_BLOCKED = text("""
 SELECT EXISTS (
     SELECT FROM alarms WHERE name IN ('redis_away', 'stuck_' || :pool) AND ended_at IS NULL
 )
 """)
 
-_TYPICAL = text("""
+_SELECT_MEDIAN_DURATION = text("""
 SELECT percentile_cont(0.5) WITHIN GROUP (ORDER BY took) FROM (
     SELECT ended.finished_at - fetches.started_at AS took
     FROM (
@@ -142,26 +149,30 @@ SELECT percentile_cont(0.5) WITHIN GROUP (ORDER BY took) FROM (
 
 
 def read_progress(connection: Connection, domain: DomainName, lease: timedelta) -> DomainPage:
-    """Return what changes on a domain's page while a fetch runs."""
+    """Return the result of `read_state`, plus the number of ads whose content has been read."""
     page = read_state(connection, domain, lease)
-    read = connection.scalar(_READ, {"domain": domain.name}) if page.known else 0
-    return replace(page, previews=replace(page.previews, read=read))
+    read_count = connection.scalar(_COUNT_READ_ADS, {"domain": domain.name}) if page.known else 0
+    return replace(page, previews=replace(page.previews, read=read_count))
 
 
 def read_state(connection: Connection, domain: DomainName, lease: timedelta) -> DomainPage:
-    """Return the progress without the number of read ads, so at the same cost for any domain."""
-    row = connection.execute(_DOMAIN, {"domain": domain.name}).one()
-    ids = [domain.name] if domain.advertiser_id else []
-    advertiser = read_profiles(connection, ids).get(domain.name)
+    """Return a page with only its live fields set. The cost is the same for any domain."""
+    row = connection.execute(_SELECT_DOMAIN, {"domain": domain.name}).one()
+    advertiser_ids = [domain.name] if domain.advertiser_id else []
+    advertiser = read_profiles(connection, advertiser_ids).get(domain.name)
     if row.domain is None:
         return DomainPage(domain, row.now, known=False, advertiser=advertiser)
-    found = connection.execute(_FETCHES, {"domain": domain.name, "count": FETCHES})
-    # A retried fetch is older than the last one, and still the one that people want to see.
-    fetches = sorted(map(fetch_of, found), key=lambda one: one.finished_at or row.now, reverse=True)
-    complete = next((one for one in fetches if one.id == row.complete_fetch_id), None)
+    fetch_rows = connection.execute(
+        _SELECT_LATEST_FETCHES, {"domain": domain.name, "count": FETCHES}
+    )
+    # Sort by end time: a retried check has an older ID, but is the one that users want to see.
+    fetches = sorted(
+        map(fetch_of, fetch_rows), key=lambda fetch: fetch.finished_at or row.now, reverse=True
+    )
+    complete = next((fetch for fetch in fetches if fetch.id == row.complete_fetch_id), None)
     if complete is None and row.complete_fetch_id is not None:
-        older = connection.execute(FETCH, {"id": row.complete_fetch_id})
-        complete = next(map(fetch_of, older), None)
+        older_rows = connection.execute(FETCH, {"id": row.complete_fetch_id})
+        complete = next(map(fetch_of, older_rows), None)
     return DomainPage(
         domain=domain,
         now=row.now,
@@ -171,7 +182,7 @@ def read_state(connection: Connection, domain: DomainName, lease: timedelta) -> 
         advertiser_count=row.advertisers,
         fetches=tuple(fetches),
         complete=complete,
-        waiting=_waiting_of(connection, fetches[0] if fetches else None, row.now, lease),
+        waiting=_read_wait_status(connection, fetches[0] if fetches else None, row.now, lease),
         previews=PreviewProgress(
             pool=row.previews_pool and Pool(row.previews_pool), is_looking_up=row.is_looking_up
         ),
@@ -184,24 +195,28 @@ def read_state(connection: Connection, domain: DomainName, lease: timedelta) -> 
 
 
 def read_revisions(connection: Connection, domains: Sequence[str]) -> Mapping[str, str]:
-    """Return for each stored domain a text that changes with its ads, its counts and its news."""
-    return dict(connection.execute(_REVISIONS, {"domains": list(domains)}).all())
+    """Map each stored domain to a string that changes with its ads, counts and news."""
+    return dict(connection.execute(_SELECT_REVISIONS, {"domains": list(domains)}).all())
 
 
-def _waiting_of(
+def _read_wait_status(
     connection: Connection, fetch: Fetch | None, now: datetime, lease: timedelta
 ) -> Waiting:
-    """Return what a fetch waits for: nothing, unless it has stopped or its job is queued."""
+    """Return what a check waits for: a user's consent to spend more, a retry, or a worker."""
     if fetch and fetch.needs_consent:
         pace = read_pace(connection, pool=Pool.INTERACTIVE)
         return Waiting(for_consent=True, stored_at=fetch.finished_at, pace=pace)
     if fetch is None or fetch.state is not FetchState.ACTIVE:
         return Waiting()
-    found = connection.execute(_JOB, {"id": fetch.job_id, "lease": lease}).mappings().one_or_none()
+    job_row = (
+        connection.execute(_SELECT_WAITING_JOB, {"id": fetch.job_id, "lease": lease})
+        .mappings()
+        .one_or_none()
+    )
     forecast = read_forecast(connection, fetch.job_id) if fetch.job_id else None
-    if found is None:
+    if job_row is None:
         return Waiting(pace=read_pace(connection, pool=Pool.INTERACTIVE), forecast=forecast)
-    job = dict(found)
+    job = dict(job_row)
     pause = read_any_pause(connection, Pool(job["pool"]))
     is_automatic = fetch.reason is FetchReason.SCHEDULE and job["requester"].startswith("schedule")
     pace = read_pace(connection, pool=Pool(job["pool"]), is_automatic=is_automatic)
@@ -216,14 +231,14 @@ def _waiting_of(
             pace=pace,
             awaits_visit=is_promotable,
         )
-    alive = {"pool": job["pool"], "lease": lease}
+    pool_parameters = {"pool": job["pool"], "lease": lease}
     return Waiting(
         since=job["due_at"],
-        ahead=connection.execute(_AHEAD, {**job, "most": MAX_AHEAD}).scalar_one(),
-        running=connection.execute(_RUNNING, alive).scalar_one(),
-        workers=connection.execute(_WORKERS, alive).scalar_one(),
-        is_blocked=connection.execute(_IS_BLOCKED, job).scalar_one(),
-        typical=connection.execute(_TYPICAL, job).scalar_one(),
+        ahead=connection.execute(_COUNT_JOBS_AHEAD, {**job, "most": MAX_AHEAD}).scalar_one(),
+        running=connection.execute(_COUNT_RUNNING_JOBS, pool_parameters).scalar_one(),
+        workers=connection.execute(_COUNT_LIVE_WORKERS, pool_parameters).scalar_one(),
+        is_blocked=connection.execute(_SELECT_IS_POOL_BLOCKED, job).scalar_one(),
+        typical=connection.execute(_SELECT_MEDIAN_DURATION, job).scalar_one(),
         error=job["error"],
         pause=pause,
         pace=pace,

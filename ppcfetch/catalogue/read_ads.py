@@ -1,7 +1,8 @@
-"""All ads of a domain that were read, however old, with equal ones as one row.
+"""Load all of a domain's ads whose content has been downloaded ("read"), merging duplicates.
 
-The work grows with the ads that were read, never with those that are only stored. So they are
-read as outlines, which cost a fifth as much as whole ads.
+The domain's page groups and counts these ads, however old they are. The work grows with their
+number, not with all stored ads, so they are loaded as outlines: just the fields needed to count,
+group and sort, at a fifth of the cost. `read_whole` then loads the ads to be displayed.
 """
 
 from collections.abc import Sequence
@@ -22,12 +23,13 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.reading import planned_once
 
 MOST_DIFFERENT = 10_000
-"""Different ads that a page counts; the most recently shown come first."""
-_LATEST_CHECK = 2**63 - 1
-"""The last check of a stand-in: ads that have left the archive were already sorted out."""
+"""A page counts at most this many distinct ads, the most recently shown first."""
+_MAX_FETCH_ID = 2**63 - 1
+"""Makes a placeholder ad count as still in the archive; the query already excluded removed ads."""
 _NO_PREVIEW = Preview(PreviewKind.NONE)
 
-_FROM_ADS = """
+# The same join in two orders, fixed by OFFSET 0: starting from `ads`, and from `ad_content`.
+_FROM_ADS_SQL = """
 (SELECT * FROM ads WHERE domain = :domain AND {chosen} OFFSET 0) ad
 CROSS JOIN LATERAL (
     SELECT * FROM ad_content
@@ -46,10 +48,11 @@ CROSS JOIN LATERAL (
 ) ad
 WHERE domain = :domain AND {chosen}
 """
-"""The rows of `ad_content` whose ads meet the conditions of `conditions_of`."""
+"""Joins `ad_content` to `ads`. Fill in `{chosen}` with the SQL from `conditions_of`."""
 
-# The columns are the fields of `Outline`.
-_OUTLINES = """
+# One row per group of duplicate ads, with the fields of `Outline` as its columns. The first of
+# `ids` represents the group: its most recently shown ad, preferably one with a picture.
+_SELECT_OUTLINES = """
 SELECT content.advertiser_id,
     string_agg(
         content.creative_id, ' '
@@ -68,7 +71,7 @@ GROUP BY content.advertiser_id, format, wording, headline COLLATE "C", state, so
 ORDER BY last DESC NULLS LAST, content.advertiser_id, ids LIMIT :most
 """
 
-_WHOLE = planned_once(f"""
+_SELECT_FULL_ADS = planned_once(f"""
 SELECT {AD}, advertisers.name, {CONTENT}
 FROM unnest(CAST(:advertisers AS text[]), CAST(:creatives AS text[])) AS ad (advertiser, creative)
 CROSS JOIN LATERAL (
@@ -82,7 +85,7 @@ LEFT JOIN LATERAL (
 {WITH_CONTENT}
 """)  # noqa: S608 -- our own names
 
-_CONDITIONS = {
+_CONDITION_BY_FILTER = {
     "formats": "format = ANY(CAST(:formats AS smallint[]))",
     "advertiser": "advertiser_id = :advertiser",
     "first_after": "first_shown > :first_after",
@@ -97,38 +100,44 @@ _CONDITIONS = {
 def read_outlines(
     connection: Connection, query: DomainQuery, as_of: AsOf, *, is_short: bool
 ) -> Sequence[Outline]:
-    """Return the read ads of the query's period, format and advertiser, each with its copies.
+    """Return an outline per group of duplicates within the query's time, format and advertiser.
 
-    A period `is_short` if it has fewer ads than were read in all: then older ones are not touched.
+    Pass `is_short` if fewer ads match the time filter than the domain has read ads. The join can
+    then start from the recent ads and skip older ones.
     """
-    chosen, values = conditions_of(query, as_of)
-    is_recent = values["first_after"] or values["last_after"]
-    source = _FROM_ADS if is_short and query.on is None and is_recent else FROM_CONTENT
-    statement = text(_OUTLINES.format(source=source.format(chosen=chosen)))
-    rows = connection.execute(statement, values | {"most": MOST_DIFFERENT}).all()
-    return [Outline(advertiser, ids.split(" "), *rest) for advertiser, ids, *rest in rows]
+    conditions, parameters = conditions_of(query, as_of)
+    is_recent = parameters["first_after"] or parameters["last_after"]
+    source = _FROM_ADS_SQL if is_short and query.on is None and is_recent else FROM_CONTENT
+    statement = text(_SELECT_OUTLINES.format(source=source.format(chosen=conditions)))
+    rows = connection.execute(statement, parameters | {"most": MOST_DIFFERENT}).all()
+    return [Outline(advertiser, ids.split(" "), *fields) for advertiser, ids, *fields in rows]
 
 
 def read_whole(
     connection: Connection, domain: DomainName, outlines: Sequence[Outline]
 ) -> Sequence[StoredAd]:
-    """Return the ads of some outlines, in their order."""
-    missing = [one for one in outlines if one.stored is None]
-    values = {
+    """Load the full ad for each outline that lacks it, and return all ads in the same order."""
+    missing = [outline for outline in outlines if outline.stored is None]
+    parameters = {
         "domain": domain.name,
-        "advertisers": [one.advertiser_id for one in missing],
-        "creatives": [one.ids[0] for one in missing],
+        "advertisers": [outline.advertiser_id for outline in missing],
+        "creatives": [outline.ids[0] for outline in missing],
     }
-    rows = connection.execute(_WHOLE, values).all() if missing else ()
-    faces = {(face.ad.advertiser_id, face.ad.creative_id): face for face in stored_ads(rows)}
-    return [one.stored or _group(faces[one.advertiser_id, one.ids[0]], one) for one in outlines]
+    rows = connection.execute(_SELECT_FULL_ADS, parameters).all() if missing else ()
+    ads_by_key = {
+        (stored.ad.advertiser_id, stored.ad.creative_id): stored for stored in stored_ads(rows)
+    }
+    return [
+        outline.stored or _with_copies(ads_by_key[outline.advertiser_id, outline.ids[0]], outline)
+        for outline in outlines
+    ]
 
 
 def stand_in(domain: DomainName, outline: Outline) -> StoredAd:
-    """Return an ad with no more than its outline says: to be counted, and never to be shown."""
-    creative, *copies = outline.ids
-    shown = outline.first_shown, outline.last_shown, outline.days_shown
-    ad = Ad(outline.advertiser_id, creative, None, FORMATS[outline.format], *shown, _NO_PREVIEW)
+    """Build a placeholder ad from an outline. It is fit for counting, but not for display."""
+    creative_id, *copies = outline.ids
+    dates = outline.first_shown, outline.last_shown, outline.days_shown
+    ad = Ad(outline.advertiser_id, creative_id, None, FORMATS[outline.format], *dates, _NO_PREVIEW)
     content = Content(
         state=ContentState(outline.state),
         words=Words(outline.headline, display_url=outline.named, landing_url=outline.landing_url),
@@ -137,13 +146,13 @@ def stand_in(domain: DomainName, outline: Outline) -> StoredAd:
         platforms=None if outline.platforms is None else tuple(outline.platforms),
         looked_up=tuple(outline.looked_up),
     )
-    return StoredAd(domain, ad, 0, _LATEST_CHECK, None, content, tuple(copies))
+    return StoredAd(domain, ad, 0, _MAX_FETCH_ID, None, content, tuple(copies))
 
 
 def conditions_of(query: DomainQuery, as_of: AsOf) -> tuple[str, dict[str, Any]]:
-    """Return SQL for the time, format and advertiser of a query, and the values that it needs."""
+    """Return an SQL condition for the query's time, format and advertiser, and its parameters."""
     bounds = as_of.bounds(query.shown)
-    values = {
+    parameters = {
         "first_after": bounds.first_after,
         "last_after": bounds.last_after,
         "last_until": bounds.last_until,
@@ -153,29 +162,34 @@ def conditions_of(query: DomainQuery, as_of: AsOf) -> tuple[str, dict[str, Any]]
         "advertiser": query.advertiser_id,
         "period": True if query.period else None,
     }
-    chosen = " AND ".join(_CONDITIONS[name] for name, value in values.items() if value is not None)
+    conditions = " AND ".join(
+        _CONDITION_BY_FILTER[name] for name, value in parameters.items() if value is not None
+    )
     listing = bounds.listing.values if bounds.listing else {}
-    return chosen, {**values, **listing, **query.period.values, "domain": query.domain.name}
+    return conditions, {**parameters, **listing, **query.period.values, "domain": query.domain.name}
 
 
 def format_codes(ad_format: AdFormat | None) -> list[int]:
-    """Return the stored code of a format, or those of all."""
+    """Return a list with the format's database code, or with all codes for None."""
     return sorted(FORMATS) if ad_format is None else [FORMAT_CODES[ad_format]]
 
 
 def is_blank(content: Content) -> bool:
-    """Return whether nothing is known of an ad, so that `read_outlines` leaves it out."""
-    known = (content.wording, content.look, content.countries, content.platforms)
-    return content.state is ContentState.WAITING and all(one is None for one in known)
+    """Return whether nothing is known of an ad's content. `read_outlines` omits such ads."""
+    fields = (content.wording, content.look, content.countries, content.platforms)
+    return content.state is ContentState.WAITING and all(field is None for field in fields)
 
 
-def _group(face: StoredAd, outline: Outline) -> StoredAd:
+def _with_copies(representative: StoredAd, outline: Outline) -> StoredAd:
+    """Give an ad the IDs of its duplicates, and dates that span the whole group."""
     if len(outline.ids) == 1:
-        return face
+        return representative
     ad = replace(
-        face.ad,
+        representative.ad,
         first_shown=outline.first_shown,
         last_shown=outline.last_shown,
         days_shown=outline.days_shown,
     )
-    return replace(face, ad=ad, copies=tuple(outline.ids[1:]), newest_start=outline.newest_start)
+    return replace(
+        representative, ad=ad, copies=tuple(outline.ids[1:]), newest_start=outline.newest_start
+    )

@@ -1,4 +1,8 @@
-"""The catalogue: each call reads from one snapshot, and nothing is ever written."""
+"""`Catalogue`, through which the site and the CLI read stored domains, advertisers and ads.
+
+It never writes. The ads are stored by checks (`Fetch` in code), each of which updates one domain or
+advertiser from Google's ad archive.
+"""
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
@@ -36,10 +40,10 @@ R = TypeVar("R")
 
 SUMMARY_ADVERTISERS = 100
 
-# Small tables are counted. For large ones the planner's estimate is good enough; in a partitioned
-# table only the partitions have one.
-_DOMAINS = f"domains WHERE {is_domain_sql('domain')}"
-_COUNTS = text(f"""
+_DOMAINS_SQL = f"domains WHERE {is_domain_sql('domain')}"
+# One row with the numbers of domains, advertisers and ads. Small tables are counted. For large ones
+# the planner's estimate is good enough; in a partitioned table only the partitions have one.
+_SELECT_TOTALS = text(f"""
 WITH guessed AS MATERIALIZED (
     SELECT
         (SELECT reltuples FROM pg_class WHERE oid = CAST('domains' AS regclass)) AS domains,
@@ -53,16 +57,17 @@ WITH guessed AS MATERIALIZED (
 )
 SELECT
     CASE WHEN domains < :small
-        THEN (SELECT count(*) FROM {_DOMAINS}) ELSE domains END AS domains,
+        THEN (SELECT count(*) FROM {_DOMAINS_SQL}) ELSE domains END AS domains,
     CASE WHEN advertisers < :small
         THEN (SELECT count(*) FROM advertisers) ELSE advertisers END AS advertisers,
     CASE WHEN domains < :small
-        THEN (SELECT coalesce(sum(ads), 0) FROM {_DOMAINS}) ELSE ads END AS ads
+        THEN (SELECT coalesce(sum(ads), 0) FROM {_DOMAINS_SQL}) ELSE ads END AS ads
 FROM guessed
 """)  # noqa: S608 -- our own names
 
-# Hiding a name takes a picture from its ads at once. Only a later sweep deletes it.
-_PICTURE = text("""
+# Only pictures in use are served. Hiding an advertiser's name detaches a picture from its ads
+# immediately, but the picture itself is deleted later.
+_SELECT_PICTURE = text("""
 SELECT body FROM pictures WHERE hash = :hash AND (
     EXISTS (SELECT FROM ad_content WHERE picture = pictures.hash OFFSET 0)
     OR EXISTS (SELECT FROM earlier_pictures WHERE picture = pictures.hash OFFSET 0)
@@ -70,15 +75,15 @@ SELECT body FROM pictures WHERE hash = :hash AND (
 )
 """)
 
-_SMALL = 50_000
-"""Tables with fewer rows are counted."""
+_EXACT_COUNT_LIMIT = 50_000
+"""Tables with fewer rows are counted exactly."""
 
 
 class Catalogue:
-    """What the site and the commands read. The figures of one call always agree with each other.
+    """Read-only queries. Each call uses one database snapshot, so its numbers are consistent.
 
-    A worker that was silent for longer than a lease counts as gone. Pages look at no more than
-    `window` ads of a domain at once.
+    `lease` is how long a worker may go without a heartbeat before progress reports count it as
+    gone. `window` is how many of a domain's newest ads a page loads at a time.
     Raises: DatabaseUnavailable from every method.
     """
 
@@ -92,16 +97,16 @@ class Catalogue:
     def read(
         self, look: Callable[Concatenate[Connection, P], R], *args: P.args, **kwargs: P.kwargs
     ) -> R:
-        """Return what a function of this subject finds in one snapshot."""
+        """Call `look(connection, *args, **kwargs)` in one snapshot and return its result."""
         with snapshot(self._engine) as connection:
             return look(connection, *args, **kwargs)
 
     def domain_page(self, query: DomainQuery, *, outlined: bool = False) -> DomainPage:
-        """Return a domain's page with its newest ads that match.
+        """Return the data for a domain's page, with the newest ads that match the query.
 
-        If `outlined`, the other ads that were read are only in `Choice.outlines`, which is quicker.
+        `outlined` is faster: further ads come only as lightweight `Choice.outlines`.
         """
-        query = replace(query, advertiser_id=_storable(query.advertiser_id))
+        query = replace(query, advertiser_id=_replace_nul(query.advertiser_id))
         with snapshot(self._engine) as connection:
             page = read_progress(connection, query.domain, self._lease)
             if not page.ads:
@@ -110,61 +115,64 @@ class Catalogue:
 
     def ads(self, query: AdQuery, limit: int) -> AdList:
         """Return one page of all ads of a domain. An invalid page token is ignored."""
-        query = replace(query, advertiser_id=_storable(query.advertiser_id))
+        query = replace(query, advertiser_id=_replace_nul(query.advertiser_id))
         with snapshot(self._engine) as connection:
             return list_ads(connection, query, limit)
 
     def coverage(self, query: DomainQuery) -> Coverage:
-        """Return how many ads a list has, and for how many its period and platform are known."""
-        query = replace(query, advertiser_id=_storable(query.advertiser_id))
+        """Count the matching ads, and how many have the dates and platforms to filter by."""
+        query = replace(query, advertiser_id=_replace_nul(query.advertiser_id))
         with snapshot(self._engine) as connection:
             as_of = read_as_of_for(connection, query.domain, query.shown)
             return read_coverage(connection, query, as_of)
 
     def export(self, selection: Selection, file_format: FileFormat) -> Iterator[bytes]:
-        """Yield a file with ads in parts, however many there are."""
-        selection = replace(selection, advertiser_id=_storable(selection.advertiser_id))
+        """Stream a file with the selected ads in chunks, however many there are."""
+        selection = replace(selection, advertiser_id=_replace_nul(selection.advertiser_id))
         return export_ads(self._engine, selection, file_format)
 
     def export_gaps(self, selections: Iterable[Selection]) -> Sequence[str]:
-        """Return, in sentences, for how many ads the filters of some exports are not known."""
-        ads = known = undated = 0
-        for one in selections:
-            if one.period or one.platform:
-                found = export_gaps(self._engine, one)
-                ads, known = ads + found.ads, known + (found.known if one.platform else found.ads)
-                undated += found.undated if one.period else 0
-        return describe_gaps(undated, platform=(known, ads))
+        """Return warnings about ads that lack the dates or platforms that exports filter by."""
+        ads = known_ads = undated = 0
+        for selection in selections:
+            if selection.period or selection.platform:
+                gaps = export_gaps(self._engine, selection)
+                ads, known_ads = (
+                    ads + gaps.ads,
+                    known_ads + (gaps.known if selection.platform else gaps.ads),
+                )
+                undated += gaps.undated if selection.period else 0
+        return describe_gaps(undated, platform=(known_ads, ads))
 
     def progress(self, domain: DomainName) -> DomainPage:
-        """Return the part of that page that changes while a fetch runs. Raises: NotFound."""
+        """Return the part of a domain's page that changes during a check. Raises: NotFound."""
         with snapshot(self._engine) as connection:
-            return _known(read_progress(connection, domain, self._lease))
+            return _require_known(read_progress(connection, domain, self._lease))
 
     def state(self, domain: DomainName) -> DomainPage:
-        """Return just enough of that page to know whether it has changed, also if it is unknown."""
+        """Return just enough of a domain's page to detect changes, even for unknown domains."""
         return self.read(read_state, domain, self._lease)
 
     def ad(self, advertiser_id: str, creative_id: str) -> AdPage:
         """Return an ad with every domain that it leads to. Raises: NotFound."""
         with snapshot(self._engine) as connection:
-            return read_ad(connection, _storable(advertiser_id), _storable(creative_id))
+            return read_ad(connection, _replace_nul(advertiser_id), _replace_nul(creative_id))
 
     def picture(self, digest: bytes) -> bytes:
         """Return the picture of an ad as WebP. Raises: NotFound."""
         with snapshot(self._engine) as connection:
-            found: bytes | None = connection.scalar(_PICTURE, {"hash": digest})
-        if found is None:
+            body: bytes | None = connection.scalar(_SELECT_PICTURE, {"hash": digest})
+        if body is None:
             raise NotFound("there is no such picture")
-        return found
+        return body
 
     def advertiser(self, advertiser_id: str) -> AdvertiserPage:
         """Return an advertiser and the domains that it pays for. Raises: NotFound."""
         with snapshot(self._engine) as connection:
-            return read_advertiser(connection, _storable(advertiser_id))
+            return read_advertiser(connection, _replace_nul(advertiser_id))
 
     def fetch(self, fetch_id: int) -> Fetch:
-        """Return one fetch. Raises: NotFound."""
+        """Return a check by its ID. Raises: NotFound."""
         with snapshot(self._engine) as connection:
             row = connection.execute(FETCH, {"id": fetch_id}).one_or_none()
         if row is None:
@@ -174,27 +182,27 @@ class Catalogue:
     def counts(self) -> Counts:
         """Return how much is stored altogether. Large numbers are estimates."""
         with snapshot(self._engine) as connection:
-            row = connection.execute(_COUNTS, {"small": _SMALL}).one()
+            row = connection.execute(_SELECT_TOTALS, {"small": _EXACT_COUNT_LIMIT}).one()
         return Counts(domains=int(row.domains), advertisers=int(row.advertisers), ads=int(row.ads))
 
     def summary(self, domain: DomainName) -> DomainSummary:
         """Return the domain's number of ads and its largest advertisers. Raises: NotFound."""
         with snapshot(self._engine) as connection:
-            page = _known(read_progress(connection, domain, self._lease))
+            page = _require_known(read_progress(connection, domain, self._lease))
             largest = largest_advertisers(connection, domain, SUMMARY_ADVERTISERS)
         return DomainSummary(page.ads, largest)
 
 
-def _known(page: DomainPage) -> DomainPage:
+def _require_known(page: DomainPage) -> DomainPage:
     if not page.known:
         raise NotFound(f"nobody has looked up {page.domain} yet")
     return page
 
 
 @overload
-def _storable(text: str) -> str: ...
+def _replace_nul(text: str) -> str: ...
 @overload
-def _storable(text: str | None) -> str | None: ...
-def _storable(text: str | None) -> str | None:
-    """Return the text without the character that PostgreSQL refuses, so that it finds nothing."""
+def _replace_nul(text: str | None) -> str | None: ...
+def _replace_nul(text: str | None) -> str | None:
+    """Replace NUL characters, which PostgreSQL rejects, so that such an ID just finds nothing."""
     return text and text.replace("\0", "\N{REPLACEMENT CHARACTER}")

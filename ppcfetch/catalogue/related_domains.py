@@ -1,4 +1,4 @@
-"""The other domains of a domain's advertisers, to which its page and the comparison page link."""
+"""Find domains that share advertisers with a domain, for links on its page and in comparisons."""
 
 from collections import Counter
 from collections.abc import Collection, Iterable, Sequence

@@ -1,4 +1,7 @@
-"""Whether older ads had the same wording, at a cost that does not grow with a domain's history."""
+"""Find older ads with the same wording (text) as a new ad, so that repeats are recognised.
+
+The domain's page and phrase tracking use this. The cost does not grow with a domain's history.
+"""
 
 import re
 from collections.abc import Collection, Iterable, Sequence
@@ -14,11 +17,12 @@ from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.text.folding import wording_key
 
 ALIKE = 10
-"""Older ads that are compared with a wording, if none has exactly its headline."""
+"""If no older ad has exactly the same headline, up to this many similar ads are returned."""
 
-# The stored key of an ad begins with that of its headline, and leaves out numbers. These are the
-# expressions of the index `ad_content_by_wording`. Without a description, the two keys are equal.
-_CANDIDATES = """
+# The older ads that may have the wording of the row `asked`. An ad's stored key (`wording`) ignores
+# numbers and begins with its headline's key; without a description, the two keys are equal. The
+# expressions must match those of the index `ad_content_by_wording`.
+_CANDIDATES_SQL = """
 SELECT old.* FROM ad_content worded
 CROSS JOIN LATERAL (
     SELECT * FROM ads
@@ -36,7 +40,8 @@ WHERE worded.domain = asked.domain AND worded.wording IS NOT NULL
     AND (asked.after IS NULL OR old.last_shown > asked.after)
 """
 
-_OLDER = planned_once(f"""
+# For each query: one older ad with the same headline, or else the candidates closest in length.
+_SELECT_OLDER_ADS = planned_once(f"""
 SELECT {AD}, advertisers.name, {CONTENT}
 FROM unnest(
     CAST(:domains AS text[]), CAST(:headlines AS text[]), CAST(:keys AS text[]),
@@ -44,9 +49,9 @@ FROM unnest(
     CAST(:after AS timestamptz[])
 ) AS asked (domain, headline, key, digits, known, before, after)
 CROSS JOIN LATERAL (
-    WITH same AS MATERIALIZED ({_CANDIDATES} AND worded.headline = asked.headline LIMIT 1)
+    WITH same AS MATERIALIZED ({_CANDIDATES_SQL} AND worded.headline = asked.headline LIMIT 1)
     SELECT * FROM same UNION ALL (
-        {_CANDIDATES} AND NOT EXISTS (SELECT FROM same)
+        {_CANDIDATES_SQL} AND NOT EXISTS (SELECT FROM same)
         ORDER BY abs(coalesce(length(worded.headline), 0) - coalesce(length(asked.headline), 0))
         LIMIT {ALIKE}
     )
@@ -55,48 +60,52 @@ LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
 {WITH_CONTENT}
 """)  # noqa: S608 -- our own text
 
-_NOT_DIGITS = re.compile("[^0-9]+")
+_NON_DIGITS_PATTERN = re.compile("[^0-9]+")
 
 
 @dataclass(frozen=True, slots=True)
 class Question:
-    """A question for the older ads of a domain that say what this ad says."""
+    """A search for older ads of the same domain with the wording of `ad`."""
 
     ad: StoredAd
     before: datetime
-    """Ads are older if they were first shown before this, or nobody knows when."""
+    """An ad counts as older if it was first shown before this time, or at an unknown time."""
     known: int = 0
-    """They also are if this check or an earlier one found them."""
+    """An ad also counts as older if the check with this ID, or an earlier check, found it."""
     after: datetime | None = None
-    """Only those count that were still shown after this."""
+    """If set, only ads that were still shown after this time count."""
 
 
 def read_older(connection: Connection, questions: Collection[Question]) -> Sequence[StoredAd]:
-    """Return a few older ads for each question. Some only begin alike: `wordings` tells."""
+    """Return a few older ads per query. Some only share a prefix, so group them by wording."""
     if not questions:
         return ()
-    said = [one.ad.content for one in questions]
-    values = {
-        "domains": [one.ad.domain.name for one in questions],
-        "headlines": [one.words.headline for one in said],
-        "keys": [wording_key(one.words.headline, None) or one.wording for one in said],
-        "digits": [_NOT_DIGITS.sub("", one.words.headline or "")[:40] for one in said],
-        "known": [one.known for one in questions],
-        "before": [one.before for one in questions],
-        "after": [one.after for one in questions],
+    contents = [query.ad.content for query in questions]
+    parameters = {
+        "domains": [query.ad.domain.name for query in questions],
+        "headlines": [content.words.headline for content in contents],
+        "keys": [
+            wording_key(content.words.headline, None) or content.wording for content in contents
+        ],
+        "digits": [
+            _NON_DIGITS_PATTERN.sub("", content.words.headline or "")[:40] for content in contents
+        ],
+        "known": [query.known for query in questions],
+        "before": [query.before for query in questions],
+        "after": [query.after for query in questions],
     }
-    return [stored_ad(row) for row in connection.execute(_OLDER, values)]
+    return [stored_ad(row) for row in connection.execute(_SELECT_OLDER_ADS, parameters)]
 
 
 def read_repeats(
     connection: Connection, ads: Iterable[StoredAd], before: datetime
 ) -> frozenset[str]:
-    """Return the IDs of those of a domain's ads whose wording was shown before a moment."""
+    """Return the IDs of the ads whose wording predates `before`, and of their older matches."""
     groups = wordings(ads)
-    older = read_older(connection, [Question(same.ads[0], before) for same in groups])
+    older = read_older(connection, [Question(group.ads[0], before) for group in groups])
     return frozenset(
-        creative
-        for same in wordings((*(one for group in groups for one in group.ads), *older))
-        if same.first_shown is None or same.first_shown < before
-        for creative in same.ids
+        creative_id
+        for wording in wordings((*(stored for group in groups for stored in group.ads), *older))
+        if wording.first_shown is None or wording.first_shown < before
+        for creative_id in wording.ids
     )

@@ -1,6 +1,6 @@
-"""The numbers of several domains at once.
+"""Count the active, new and quiet ads (see `figures`) of many domains in one query.
 
-All numbers of a domain are about the day of its own last check.
+Each domain's counts refer to the day of its own last complete check.
 """
 
 from collections.abc import Iterable, Mapping
@@ -17,7 +17,7 @@ _TAKEN_DOWN_ON = "(SELECT max(day) FROM removals WHERE removals.domain = domains
 ACTIVE_AFTER = f"greatest({CHECKED_ON} - {ACTIVE.days}, {_TAKEN_DOWN_ON})"
 """`AsOf.quiet` for a row of `domains`: ads that were last shown after this day are active."""
 
-# The bounds of `AsOf` as columns, in place of the parameters that one domain needs.
+# Computes the cut-off dates of `AsOf` as columns, where a single-domain query binds parameters.
 WITH_FIGURES = f"""
 CROSS JOIN LATERAL (
     SELECT CAST('infinity' AS date) AS until, greatest(week_ago, taken_down_on) AS recent,
@@ -34,9 +34,10 @@ CROSS JOIN LATERAL (
     WHERE domain = asked.domain AND advertiser_id = asked.advertiser_id AND day > bounds.quieter
 ) counted
 """  # noqa: S608 -- our own names
-"""Joins a row of `domains` with the active, new and quiet ads of the advertiser in `asked`."""
+"""Adds the active, new and quiet counts to a query over `domains` and a relation `asked`, which
+supplies `domain` and `advertiser_id`."""
 
-_FIGURES = text(f"""
+_SELECT_FIGURES = text(f"""
 SELECT asked.domain, asked.advertiser_id, counted.*
 FROM unnest(CAST(:domains AS text[]), CAST(:advertisers AS text[])) AS asked (domain, advertiser_id)
 JOIN domains ON domains.domain = asked.domain
@@ -47,10 +48,10 @@ JOIN domains ON domains.domain = asked.domain
 def figures_of_all(
     connection: Connection, domains: Iterable[DomainName], advertiser_id: str = ALL_ADVERTISERS
 ) -> Mapping[DomainName, Figures]:
-    """Return the figures of each domain, or of one advertiser there. `held` is not counted."""
+    """Return each domain's active, new and quiet counts, optionally for a single advertiser."""
     names = [domain.name for domain in domains]
-    values = {"domains": names, "advertisers": [advertiser_id] * len(names)}
+    parameters = {"domains": names, "advertisers": [advertiser_id] * len(names)}
     return {
         DomainName(row.domain): Figures(active=row.active, new=row.new, quiet=row.quiet)
-        for row in connection.execute(_FIGURES, values)
+        for row in connection.execute(_SELECT_FIGURES, parameters)
     }

@@ -1,4 +1,7 @@
-"""What people call the targets of checks. Advertisers with equal names get a part of their ID."""
+"""Choose display names for targets (domains and advertisers) in pages, reports and e-mails.
+
+Advertisers that share a name get the end of their ID added: "Oak Ltd (ID …123456)".
+"""
 
 from collections import Counter
 from collections.abc import Collection, Mapping
@@ -12,10 +15,11 @@ from ppcfetch.words import _, plain
 
 ID_DIGITS = 6
 
-_NAMES = text("SELECT advertiser_id, name FROM advertisers WHERE advertiser_id = ANY(:ids)")
+_SELECT_NAMES = text("SELECT advertiser_id, name FROM advertisers WHERE advertiser_id = ANY(:ids)")
 
-# An ordered range keeps to the index. Asked for equal names, the planner may read the whole table.
-_LABELS = planned_once("""
+# `is_twin` is true if another advertiser has the same name. An ordered BETWEEN forces an index
+# scan; with a plain equality, the planner may read the whole table.
+_SELECT_LABELS = planned_once("""
 SELECT advertiser_id, name, (
     SELECT true FROM advertisers WHERE name_key(name) BETWEEN named.key AND named.key
     ORDER BY name_key(name) OFFSET 1 LIMIT 1
@@ -26,7 +30,7 @@ FROM (
 ) named
 """)
 
-_LARGEST_PAYERS = planned_once("""
+_SELECT_TOP_ADVERTISERS = planned_once("""
 SELECT asked.domain, (SELECT name FROM advertisers WHERE advertiser_id = payer.advertiser_id)
 FROM unnest(CAST(:domains AS text[])) AS asked (domain)
 CROSS JOIN LATERAL (
@@ -43,37 +47,39 @@ def short_id(advertiser_id: str) -> str:
 
 
 def id_first(name: str | None, advertiser_id: str) -> str:
-    """Return a name after the end of its ID, for places that cut long texts short."""
+    """Return "ID …123456 Oak Ltd", so that the ID survives where long labels are truncated."""
     return f"{short_id(advertiser_id)} {plain(name)}"
 
 
 def read_twins(connection: Connection, ids: Collection[str]) -> Mapping[str, str]:
-    """Return what to call those of some advertisers whose name another stored one has too."""
-    rows = connection.execute(_LABELS, {"ids": list(ids)}).all() if ids else ()
-    return {key: _twin_name(key, name) for key, name, is_twin in rows if is_twin}
+    """Return display names by ID, only for the advertisers that share their name with another."""
+    rows = connection.execute(_SELECT_LABELS, {"ids": list(ids)}).all() if ids else ()
+    return {key: _name_with_id(key, name) for key, name, is_shared in rows if is_shared}
 
 
 def read_advertiser_names(connection: Connection, ids: Collection[str]) -> Mapping[str, str]:
-    """Return what to call some stored advertisers. The name of a hidden one is empty."""
-    rows = connection.execute(_LABELS, {"ids": list(ids)}).all() if ids else ()
-    return {key: _twin_name(key, name) if is_twin else plain(name) for key, name, is_twin in rows}
+    """Return the display names of stored advertisers by ID. A hidden advertiser's is empty."""
+    rows = connection.execute(_SELECT_LABELS, {"ids": list(ids)}).all() if ids else ()
+    return {
+        key: _name_with_id(key, name) if is_shared else plain(name) for key, name, is_shared in rows
+    }
 
 
-def _twin_name(advertiser_id: str, name: str) -> str:
+def _name_with_id(advertiser_id: str, name: str) -> str:
     return f"{plain(name)} ({short_id(advertiser_id)})"
 
 
 def read_names(connection: Connection, targets: Collection[DomainName]) -> Mapping[str, str | None]:
-    """Return the names of the known advertisers among some targets, by ID."""
+    """Return the names of the known advertisers among the targets, by ID."""
     ids = [target.name for target in targets if target.advertiser_id]
-    rows = connection.execute(_NAMES, {"ids": ids}) if ids else ()
+    rows = connection.execute(_SELECT_NAMES, {"ids": ids}) if ids else ()
     return {row.advertiser_id: row.name for row in rows}
 
 
 def read_titles(
     connection: Connection, targets: Collection[DomainName]
 ) -> Mapping[DomainName, str]:
-    """Return each domain as people write it, and each advertiser's name or else its ID."""
+    """Return each target's title: a domain in Unicode, or an advertiser's name or else its ID."""
     labels = read_advertiser_names(
         connection, [target.name for target in targets if target.advertiser_id]
     )
@@ -81,16 +87,18 @@ def read_titles(
 
 
 def read_brand_names(connection: Connection, domains: Collection[DomainName]) -> Mapping[str, str]:
-    """Return what people call the business behind each domain, such as Quillbase.
+    """Return each domain's brand name, such as Quillbase for quillbase.example.
 
-    That is the part of an advertiser's name that spells the domain. A domain stands for itself if
-    no name does, or if another of these domains would have the same name.
+    That is the part of an advertiser's name that spells the domain. The domain itself is used if no
+    name does, or if another of these domains would get the same name.
     """
-    titles = {one.name: title for one, title in read_titles(connection, domains).items()}
-    asked = [one.name for one in domains if not one.advertiser_id]
+    titles = {target.name: title for target, title in read_titles(connection, domains).items()}
+    keys = [target.name for target in domains if not target.advertiser_id]
     names: dict[str, str] = {}
-    for domain, payer in connection.execute(_LARGEST_PAYERS, {"domains": asked}) if asked else ():
-        if name := brand_name(payer, DomainName(domain)):
+    for domain, advertiser in (
+        connection.execute(_SELECT_TOP_ADVERTISERS, {"domains": keys}) if keys else ()
+    ):
+        if name := brand_name(advertiser, DomainName(domain)):
             names.setdefault(domain, name)
-    used = Counter(name.casefold() for name in names.values())
-    return titles | {domain: name for domain, name in names.items() if used[name.casefold()] == 1}
+    uses = Counter(name.casefold() for name in names.values())
+    return titles | {domain: name for domain, name in names.items() if uses[name.casefold()] == 1}

@@ -1,6 +1,9 @@
-"""Why a picture gave no words: for a reason below, or because its writing system has no model."""
+"""Values of `ad_content.unread`, which records why OCR got no text from an ad's picture.
+
+Any other value names a writing system whose OCR model is missing.
+"""
 
 UNCLEAR = "unclear"
-"""It has no words, or the reader was not sure of them."""
+"""The picture has no text, or OCR was not confident enough."""
 UNSUPPORTED = "unsupported"
-"""Its words are in a writing system that no model reads."""
+"""The text is in a writing system that no OCR model supports."""

@@ -1,6 +1,8 @@
-"""What pages, commands and exports read: one frozen answer for each page.
+"""The immutable query and result types with which pages, commands and exports read stored ads.
 
-Everything in an answer is read at the same moment. `now` is that moment by the database clock.
+A result comes from one database snapshot, and its `now` is the database's time. A check (`Fetch`)
+updates a domain's list of ads from Google's ad archive. An ad is *read* once its preview, the
+script or picture with its content, has been downloaded as well.
 """
 
 from collections.abc import Mapping, Sequence
@@ -38,23 +40,23 @@ class AdSort(StrEnum):
 
     @classmethod
     def natural(cls, shown: Shown, period: Period) -> "AdSort":
-        """Return the order in which the ads of some time are closest together."""
+        """Return the order in which the ads that match these time filters are closest together."""
         is_by_start = shown is Shown.NEW or (shown is Shown.ALL and period.last is not None)
         return cls.FIRST_SHOWN if is_by_start else cls.LAST_SHOWN
 
 
 @dataclass(frozen=True, slots=True)
 class Waiting:
-    """What an active fetch waits for before its next page."""
+    """What a check is waiting for before it can request more ads."""
 
     since: datetime | None = None
-    """When it could have continued; None if it is not queued."""
+    """When its job became due; None if it is not queued."""
     ahead: int | None = None
     """Jobs before it in the queue; None if it is not queued."""
     running: int = 0
-    """Jobs of its pool that are worked on."""
+    """The number of running jobs in its pool."""
     workers: int | None = None
-    """Workers that gave a sign of life within a lease."""
+    """The number of live workers in its pool."""
     is_blocked: bool = False
     """No worker can start a job of its pool at the moment."""
     typical: timedelta | None = None
@@ -62,29 +64,30 @@ class Waiting:
     resumes_at: datetime | None = None
     """When a job that waits for a retry continues."""
     stored_at: datetime | None = None
-    """When such a job has stored its last page."""
+    """When a postponed or stopped check last stored a page of ads."""
     error: str | None = None
     """Why it has to be retried."""
     pause: Pause | None = None
-    """Why its pool starts nothing."""
+    """The pause that keeps its pool from starting jobs, if any."""
     pace: Pace = field(default_factory=Pace)
-    """How fast its pool may search, and when again."""
+    """The request rate that its pool is allowed, and when requests resume."""
     forecast: Forecast | None = None
     """When its requests are sent, if the rate limit decides that."""
     for_consent: bool = False
-    """Whether the fetch has ended at its ceiling, and can be continued."""
+    """Whether the check stopped at its spending limit, and a user can agree to continue it."""
     reason: WaitReason | None = None
     """The code of `error`."""
     awaits_visit: bool = False
-    """Whether the fetch waits in the bulk pool such that opening its page may promote it."""
+    """Whether opening the domain's page may move the check from the bulk to the interactive
+    pool."""
 
     def needs_consent(self, now: datetime) -> bool:  # noqa: ARG002 - callers pass it
-        """Return whether a person can have the rest of the fetch read."""
+        """Return `for_consent`, whatever the time."""
         return self.for_consent
 
 
 class ContentState(StrEnum):
-    """What became of the preview of an ad."""
+    """The status of reading an ad's preview."""
 
     WAITING = "waiting"
     """It was not read yet."""
@@ -97,7 +100,7 @@ class ContentState(StrEnum):
 
     @classmethod
     def _missing_(cls, _value: object) -> "ContentState":
-        """Treat a state of a newer release as one that is not known here yet."""
+        """Treat an unknown state, written by a newer release, as not read yet."""
         return cls.WAITING
 
 
@@ -112,19 +115,19 @@ class StoredPicture:
 
 @dataclass(frozen=True, slots=True)
 class Content:
-    """What an ad says and looks like, as far as it was read."""
+    """An ad's text, picture, countries and platforms, as far as they are known."""
 
     state: ContentState = ContentState.WAITING
     problem: str | None = None
-    """Why it could not be read, for people."""
+    """A message for users on why the preview could not be read."""
     source: Source | None = None
-    """None without words."""
+    """Where the text came from; None if there is no text."""
     words: Words = Words()  # noqa: RUF009 - frozen
     picture: StoredPicture | None = None
     look: int | None = None
-    """Similar pictures differ in few bits."""
+    """The picture's perceptual hash. Similar pictures differ in few bits."""
     wording: str | None = None
-    """Equal for ads that say the same, apart from numbers."""
+    """A key shared by ads that have the same text, apart from numbers."""
     countries: tuple[str, ...] | None = None
     """ISO codes of countries where it was shown, None if nobody asked."""
     picture_text: str | None = None
@@ -132,11 +135,11 @@ class Content:
     platforms: tuple[str, ...] | None = None
     """Where it is known to have been shown, such as ``youtube``; None if nobody asked."""
     looked_up: tuple[str, ...] = ()
-    """The countries and platforms that it was looked up in."""
+    """The countries and platforms for which we know whether the ad was shown there."""
     read_by: str | None = None
-    """The model and the version of the reader that read its picture: ``Tesseract Greek/1``."""
+    """The OCR model and version that read the picture, such as ``Tesseract Greek/1``."""
     unread: str | None = None
-    """Why its picture gave no words: see `catalogue.unread`."""
+    """Why OCR got no text from the picture; see `catalogue.unread`."""
 
     def was_shown_in(self, placement: str) -> bool | None:
         """Return whether it was shown in a country or on a platform; None if that is not known."""
@@ -147,7 +150,7 @@ class Content:
 
 @dataclass(frozen=True, slots=True)
 class StoredAd:
-    """One ad, with the fetches that first saw it, last saw it, and last saw a change."""
+    """One ad, with the checks that first saw it, last saw it, and last saw a change."""
 
     domain: DomainName
     ad: Ad
@@ -156,13 +159,13 @@ class StoredAd:
     changed_fetch_id: int | None
     content: Content = Content()
     copies: tuple[str, ...] = ()
-    """IDs of equal ads that it stands for as well. Its dates then span them all."""
+    """The IDs of duplicate ads that this ad represents. Its dates then span them all."""
     newest_start: datetime | None = None
-    """If it has copies: when the newest of them all was first shown."""
+    """If it has copies: the latest `first_shown` in the group."""
 
     @property
     def leads_to(self) -> DomainName | None:
-        """Its domain. If it is stored under its advertiser: the one that it names, if any."""
+        """The ad's domain or, if it is stored under its advertiser, any domain that it names."""
         return self.content.words.domain if self.domain.advertiser_id else self.domain
 
     @property
@@ -172,21 +175,21 @@ class StoredAd:
 
     @property
     def count(self) -> int:
-        """How many ads it stands for."""
+        """The number of ads that it represents, including itself."""
         return 1 + len(self.copies)
 
 
 class Outline(NamedTuple):
-    """Just enough of an ad and its copies to count, group and order them.
+    """Just enough of an ad and its duplicates, such as IDs and dates, to count, group and sort.
 
-    A page has thousands of these, and reads whole only the few that it shows.
+    A page handles thousands of outlines, and fully loads only the few ads that it shows.
     """
 
     advertiser_id: str
     ids: Sequence[str]
-    """The first is that of the ad that stands for the others."""
+    """Creative IDs, beginning with the representative ad."""
     format: int
-    """As it is stored."""
+    """The format's database code."""
     first_shown: datetime | None
     last_shown: datetime | None
     days_shown: int | None
@@ -202,13 +205,13 @@ class Outline(NamedTuple):
     platforms: Sequence[str] | None
     looked_up: Sequence[str]
     stored: StoredAd | None = None
-    """The whole ad, if it is at hand."""
+    """The full ad, if it is already loaded."""
     newest_start: datetime | None = None
     """When the newest of the copies was first shown. None may mean `first_shown`."""
 
     @classmethod
     def of(cls, stored: StoredAd) -> "Outline":
-        """Return the outline of a whole ad."""
+        """Return the outline of a fully loaded ad."""
         ad, content = stored.ad, stored.content
         named = stored.leads_to if stored.domain.advertiser_id else None
         return cls(
@@ -246,19 +249,19 @@ class AdList:
 
 @dataclass(frozen=True, slots=True)
 class PreviewProgress:
-    """How far the previews of a domain's newest ads are read."""
+    """The progress of reading the previews of a domain's newest ads."""
 
     read: int = 0
-    """Also those that nobody can read."""
+    """The number of processed previews, including those that could not be read."""
     pool: Pool | None = None
-    """Where they are read at the moment: interactive if somebody waits for them."""
+    """The pool of the job that reads them, if any: interactive if a user is waiting."""
     is_looking_up: bool = False
     """Whether countries or platforms are being looked up for somebody."""
 
 
 @dataclass(frozen=True, slots=True)
 class DomainQuery:
-    """What to read for a domain's page."""
+    """The filters of a domain's page."""
 
     domain: DomainName
     shown: Shown = Shown.ACTIVE
@@ -274,12 +277,12 @@ class DomainQuery:
 
     @property
     def needs_content(self) -> bool:
-        """Whether it asks for something that is only known of ads that were read or looked up."""
+        """Whether a filter needs an ad's `Content`, which is not known for all ads."""
         return bool(self.country or self.place or self.platform)
 
 
 class Facet(StrEnum):
-    """What can be chosen, by the name of its field in a query."""
+    """A filter on a domain's page. Each value names a field of `DomainQuery`."""
 
     SHOWN = "shown"
     FORMAT = "format"
@@ -296,58 +299,61 @@ class Absence:
     placement: str
     ads: int
     looked_up_at: datetime | None
-    """The oldest of their look-ups; None if one of those has no date."""
+    """The time of the oldest of these searches; None if any of them has no date."""
     can_ask_again: bool
 
 
 @dataclass(frozen=True, slots=True)
 class Choice:
-    """The newest ads that match a query."""
+    """The newest ads that match a query, with the counts that are shown beside its filters."""
 
     ads: tuple[StoredAd, ...] = ()
-    """If `grouped` is outlined, perhaps only those that are unread or news of a listed check."""
+    """On a page loaded as outlines, possibly only ads that are unread or new in a recent check."""
     is_whole: bool = True
-    """Whether there are no others."""
+    """Whether `ads` contains every matching ad."""
     at_other_times: tuple[StoredAd, ...] = ()
-    """They match in everything but when they were shown."""
+    """Ads that match all filters except those on time."""
     counts: Mapping[Facet, Mapping[str, int]] = field(default_factory=dict)
-    """How many ads there would be if only this was chosen differently. Without a facet, nobody has
-    counted."""
+    """Per facet and value: how many ads would match if only that filter changed. Facets that were
+    not counted are missing."""
     grouped: tuple[StoredAd, ...] | None = None
-    """If there are others: every read ad that matches, equal ones together, and unread `ads`.
-    Empty on a page that has only their `outlines`."""
+    """Unless `is_whole`: all matching read ads with duplicates merged, plus the unread `ads`. Empty
+    on a page loaded as outlines."""
     is_cut: bool = False
     """Whether there were too many different ads to count them all."""
     known: Mapping[Facet, tuple[int, int]] = field(default_factory=dict)
-    """For country, platform and landing page: of how many ads it is known, and of how many."""
+    """For country, platform and landing page: (ads for which the value is known, all ads)."""
     undated: int = 0
     """With a period: ads that lack a first or a last day."""
     is_undercounted: bool = False
     """Whether more ads may be in the period than `counts` says."""
     outlined: tuple[Outline, ...] | None = None
-    """`outlines`, if they are at hand."""
+    """The value of `outlines`, if it is already computed."""
     absences: tuple[Absence, ...] = ()
     """The ads that the chosen country and platform rule out."""
 
     @property
     def outlines(self) -> Sequence[Outline]:
-        """The outlines of the ads that wordings and cards are made of."""
+        """The outlines of the ads that the page groups for display."""
         return list(map(Outline.of, self.counted)) if self.outlined is None else self.outlined
 
     @property
     def counted(self) -> tuple[StoredAd, ...]:
-        """The ads that wordings and cards are made of."""
+        """The ads that the page groups for display."""
         return self.ads if self.grouped is None else self.grouped
 
     @property
     def with_words(self) -> int:
-        """Of how many of the matching ads the words are known."""
-        return sum(len(one.ids) for one in self.outlines if one.wording is not None)
+        """The number of matching ads whose text is known."""
+        return sum(len(outline.ids) for outline in self.outlines if outline.wording is not None)
 
 
 @dataclass(frozen=True, slots=True)
 class DomainPage:
-    """What is stored about a domain. During a fetch, only the first part is read again."""
+    """The data for a domain's page.
+
+    During a check only the progress is reloaded: the fields up to `previews`, and those marked so.
+    """
 
     domain: DomainName
     now: datetime
@@ -355,23 +361,23 @@ class DomainPage:
     """False if nobody has looked the domain up; everything else is empty then."""
     freshness: Freshness = Freshness(None, None)  # noqa: RUF009 - frozen
     total: TotalRange | None = None
-    """The archive's own range."""
+    """The archive's own estimate of the number of ads."""
     ads: int = 0
     advertiser_count: int = 0
     fetches: tuple[Fetch, ...] = ()
-    """The latest ones, newest first."""
+    """The latest checks, newest first."""
     complete: Fetch | None = None
-    """The latest fetch that read the domain to its end."""
+    """The latest complete check."""
     waiting: Waiting = Waiting()
     previews: PreviewProgress = PreviewProgress()
 
     as_of: AsOf | None = None
     """The day that all numbers below are about; None without ads."""
     read_back_to: date | None = None
-    """Until the domain is read completely: the day that the newest ads reach back to."""
+    """Until a check is complete: the day after which all shown ads are stored."""
     figures: Mapping[AdFormat, Figures] = field(default_factory=dict)
     payers: tuple[Payer, ...] = ()
-    """Those with the most ads and those with the newest; the most active first."""
+    """The advertisers with the most ads or the newest ads; the most active first."""
     active_payers: int = 0
     months: Mapping[date, int] = field(default_factory=dict)
     """Ads by the month in which they were first shown, oldest month first."""
@@ -385,11 +391,11 @@ class DomainPage:
     """Changes with the domain's ads, their content, its advertisers and their verdicts."""
 
     advertiser: Advertiser | None = None
-    """The one that stands in place of the domain, if it is known; part of the progress."""
+    """The profile, if `domain` holds a known advertiser's ID; part of the progress."""
     named: NamedDomains = field(default_factory=NamedDomains)
-    """Where its ads lead."""
+    """The domains that this advertiser's ads lead to."""
     repeats: frozenset[str] = frozenset()
-    """The IDs of those among `newest` that are new, but say what an older ad said."""
+    """Includes the IDs of the ads in `newest` that are new, but repeat an older ad's text."""
     activity: Activity | None = None
     """The running ads by day; None until a complete check has been counted."""
     early_count: EarlyCount | None = None
@@ -397,9 +403,9 @@ class DomainPage:
     is_unlisted: bool = False
     """Whether search engines are asked to leave the page out; part of the progress."""
     promoted_at: datetime | None = None
-    """When the active fetch was moved out of the bulk pool; part of the progress."""
+    """When the active check was moved out of the bulk pool; part of the progress."""
     why_no_chart: str = ""
-    """The reason, if a complete check will not be counted."""
+    """A message for users if the check is complete but will get no chart of running ads."""
 
     @property
     def running_ads(self) -> int | None:
@@ -410,7 +416,7 @@ class DomainPage:
 
     @property
     def title(self) -> str:
-        """What people call the domain or advertiser."""
+        """The display name of the domain or advertiser."""
         return plain(self.advertiser.name if self.advertiser else None) or self.domain.unicode
 
     @property
@@ -420,9 +426,9 @@ class DomainPage:
 
     @property
     def is_confirmed_advertiser(self) -> bool:
-        """Whether the source has said more about the advertiser than the ID that it was given."""
-        known = self.advertiser
-        return known is not None and (known.name is not None or known.has_profile)
+        """Whether the archive returned a name or profile for the advertiser, not just its ID."""
+        advertiser = self.advertiser
+        return advertiser is not None and (advertiser.name is not None or advertiser.has_profile)
 
     @property
     def is_political(self) -> bool:
@@ -431,7 +437,7 @@ class DomainPage:
 
     @property
     def latest(self) -> Fetch | None:
-        """The newest fetch, whatever its outcome."""
+        """The newest check, whatever its outcome."""
         return self.fetches[0] if self.fetches else None
 
 
@@ -447,7 +453,7 @@ class AdQuery:
     advertiser_id: str | None = None
     sort: AdSort = AdSort.LAST_SHOWN
     bounds: Bounds = Bounds()  # noqa: RUF009 - frozen
-    """Only those of the date that the order is about."""
+    """Of the date bounds, only those on the `sort` column apply."""
     after: str | None = None
     before: str | None = None
     period: Period = Period()  # noqa: RUF009 - frozen
@@ -466,7 +472,8 @@ class Counts:
 
 @dataclass(frozen=True, slots=True)
 class DomainSummary:
-    """What commands print about a domain after a fetch."""
+    """What commands print about a domain after a check."""
 
     ads: int
     advertisers: Sequence[tuple[str, str | None, int]]
+    """The (ID, name, number of ads) of the largest advertisers."""

@@ -1,4 +1,9 @@
-"""The ads that a domain's page looks at: the newest few hundred, and all that were read."""
+"""Select the ads for a domain's page, and count the matches for each filter (facet) value.
+
+A small domain's ads are all loaded and filtered in memory. For a large domain, only the newest few
+hundred are loaded in full. All ads that are *read* (whose content was downloaded) are added as
+outlines, lightweight records for counting and grouping, and totals come from daily counters.
+"""
 
 from collections import Counter, defaultdict
 from collections.abc import Collection, Hashable, Iterable, Mapping, Sequence
@@ -36,13 +41,13 @@ from ppcfetch.domains.domain_name import DomainName
 
 PAYERS = 50
 FEW_PAYERS = 15
-"""As many as are looked at if rows of many days have to be read for each."""
-_CURRENT = frozenset({Shown.RUNNING, Shown.ACTIVE})
+"""The lower limit on advertisers, used when each one needs the counters of many days."""
+_CURRENT_KINDS = frozenset({Shown.RUNNING, Shown.ACTIVE})
 
 
 def read_choice(connection: Connection, page: DomainPage, query: DomainQuery, count: int) -> Choice:
-    """Return the newest ads that match, at most `count`, with the numbers beside the filters."""
-    choice = _choice(connection, page, query, count, is_outlined=False)
+    """Return up to `count` of the newest matching ads, with the counts for each filter value."""
+    choice = _select_ads(connection, page, query, count, is_outlined=False)
     if choice.outlined is None:
         return choice
     grouped = tuple(read_whole(connection, page.domain, choice.outlined))
@@ -52,169 +57,183 @@ def read_choice(connection: Connection, page: DomainPage, query: DomainQuery, co
 def outline_choice(
     connection: Connection, page: DomainPage, query: DomainQuery, count: int
 ) -> Choice:
-    """Return what `read_choice` does, but in a large domain only outlines of most ads."""
-    choice = _choice(connection, page, query, count, is_outlined=True)
+    """Like `read_choice`, but leave most ads of a large domain as outlines."""
+    choice = _select_ads(connection, page, query, count, is_outlined=True)
     return replace(choice, outlined=tuple(choice.outlines))
 
 
-def _choice(
+def _select_ads(
     connection: Connection, page: DomainPage, query: DomainQuery, count: int, *, is_outlined: bool
 ) -> Choice:
     as_of = page.as_of or AsOf(archive_day(page.now))
     undated = count_undated(connection, query)
     if page.ads <= count:
-        every = newest_ads(connection, AdQuery(page.domain), count)
-        chosen = choose(every, query, as_of)
+        all_ads = newest_ads(connection, AdQuery(page.domain), count)
+        filtered = choose(all_ads, query, as_of)
         return Choice(
-            tuple(chosen.matching),
-            at_other_times=tuple(chosen.at_other_times),
-            counts=chosen.counts,
-            known=_known(every, chosen, query, as_of),
+            tuple(filtered.matching),
+            at_other_times=tuple(filtered.at_other_times),
+            counts=filtered.counts,
+            known=_count_known_values(all_ads, filtered, query, as_of),
             undated=undated,
         )
     if query.period:
-        counters, is_undercounted = _counted_in_period(connection, query, as_of)
+        counters, is_undercounted = _read_period_counts(connection, query, as_of)
     else:
-        counters, is_undercounted = _counted(connection, page, query, as_of), False
-    window = _Window(connection, query, as_of, count)
-    is_current = query.shown in _CURRENT and query.on is None and not query.period
+        counters, is_undercounted = _read_facet_counts(connection, page, query, as_of), False
+    reader = _NewestAdsReader(connection, query, as_of, count)
+    is_current = query.shown in _CURRENT_KINDS and query.on is None and not query.period
     if is_outlined and is_current and counters[Facet.SHOWN][query.shown] >= count:
-        ads = recent = window.notable(page)
-        is_whole = False
+        ads = recent = reader.notable(page)
+        is_complete = False
     elif query.period:
-        recent = window.recent()
+        recent = reader.recent()
         has_ads = is_undercounted or counters[Facet.SHOWN][query.shown]
-        ads, is_whole = window.in_period() if has_ads else ((), True)
+        ads, is_complete = reader.in_period() if has_ads else ((), True)
     else:
-        recent = window.recent()
-        ads, is_whole = window.matching(recent)
-    newest = chosen = choose(ads, query, as_of)
-    others = newest if ads is recent else choose(recent, query, as_of)
+        recent = reader.recent()
+        ads, is_complete = reader.matching(recent)
+    newest = filtered = choose(ads, query, as_of)
+    filtered_recent = newest if ads is recent else choose(recent, query, as_of)
     groups: Sequence[Outline] = ()
     outlined = None
-    if not is_whole:
-        in_period = sum(figures.of(query.shown) for figures in page.figures.values())
-        groups = read_outlines(connection, query, as_of, is_short=in_period < page.previews.read)
-        blank = [stored for stored in ads if is_blank(stored.content)]
-        ads = (*_by_placement(page.domain, groups), *blank)
-        chosen = choose(ads, query, as_of)
-        ids = {key for stored in chosen.matching for key in stored.ids}
-        outlined = tuple(one for one in (*groups, *map(Outline.of, blank)) if one.ids[0] in ids)
+    # Older ads may match too, so filter the outlines of all read ads.
+    if not is_complete:
+        shown_count = sum(figures.of(query.shown) for figures in page.figures.values())
+        groups = read_outlines(connection, query, as_of, is_short=shown_count < page.previews.read)
+        unread = [stored for stored in ads if is_blank(stored.content)]
+        ads = (*_merge_for_filtering(page.domain, groups), *unread)
+        filtered = choose(ads, query, as_of)
+        matching_ids = {key for stored in filtered.matching for key in stored.ids}
+        outlined = tuple(
+            outline
+            for outline in (*groups, *map(Outline.of, unread))
+            if outline.ids[0] in matching_ids
+        )
     counts: dict[Facet, Mapping[str, int]] = {
-        facet: chosen.counts[facet] for facet in (Facet.COUNTRY, Facet.PLATFORM, Facet.PLACE)
+        facet: filtered.counts[facet] for facet in (Facet.COUNTRY, Facet.PLATFORM, Facet.PLACE)
     }
+    # The daily counters know nothing of countries, platforms and landing pages.
     if not query.needs_content:
         counts.update(counters)
     return Choice(
         tuple(newest.matching),
-        is_whole,
-        at_other_times=tuple(others.at_other_times),
+        is_complete,
+        at_other_times=tuple(filtered_recent.at_other_times),
         counts=counts,
-        grouped=None if is_whole else (),
+        grouped=None if is_complete else (),
         outlined=outlined,
         is_cut=len(groups) >= MOST_DIFFERENT,
-        known=_known(ads, chosen, query, as_of, total=counters[Facet.SHOWN][query.shown]),
+        known=_count_known_values(
+            ads, filtered, query, as_of, total=counters[Facet.SHOWN][query.shown]
+        ),
         undated=undated,
         is_undercounted=is_undercounted,
     )
 
 
-def _by_placement(domain: DomainName, outlines: Iterable[Outline]) -> Sequence[StoredAd]:
-    """Return one stand-in for all ads that filters by country, platform and page treat alike."""
-    alike: dict[Hashable, list[Outline]] = defaultdict(list)
-    for one in outlines:
-        countries = None if one.countries is None else tuple(one.countries)
-        platforms = None if one.platforms is None else tuple(one.platforms)
-        alike[one.landing_url, countries, platforms, *one.looked_up].append(one)
+def _merge_for_filtering(domain: DomainName, outlines: Iterable[Outline]) -> Sequence[StoredAd]:
+    """Return one placeholder ad per combination of landing page, countries and platforms."""
+    groups: dict[Hashable, list[Outline]] = defaultdict(list)
+    for outline in outlines:
+        countries = None if outline.countries is None else tuple(outline.countries)
+        platforms = None if outline.platforms is None else tuple(outline.platforms)
+        groups[outline.landing_url, countries, platforms, *outline.looked_up].append(outline)
     return [
-        stand_in(domain, same[0]._replace(ids=[key for one in same for key in one.ids]))
-        for same in alike.values()
+        stand_in(domain, group[0]._replace(ids=[key for outline in group for key in outline.ids]))
+        for group in groups.values()
     ]
 
 
-def _known(
+def _count_known_values(
     ads: Iterable[StoredAd],
-    chosen: "Chosen",
+    filtered: "Chosen",
     query: DomainQuery,
     as_of: AsOf,
     *,
     total: int | None = None,
 ) -> Mapping[Facet, tuple[int, int]]:
-    """Return of how many ads country, platform and landing page are known, before any is chosen.
+    """Return (ads with a known value, all ads) for country, platform and landing page.
 
-    Of a chosen country or platform, that is whether they were shown in just that one.
+    The counts ignore these three filters. If a country or platform is selected, "known" means that
+    we know whether the ad was shown in that particular one.
     """
-    among = chosen.matching
+    candidates = filtered.matching
     if query.needs_content:
-        among = choose(ads, replace(query, country=None, platform=None, place=None), as_of).matching
+        candidates = choose(
+            ads, replace(query, country=None, platform=None, place=None), as_of
+        ).matching
     placements = {Facet.COUNTRY: query.country, Facet.PLATFORM: query.platform}
-    known: Counter[Facet] = Counter()
-    for stored in among:
+    known_counts: Counter[Facet] = Counter()
+    for stored in candidates:
         content = stored.content
-        answers = {
+        values = {
             Facet.COUNTRY: content.countries,
             Facet.PLATFORM: content.platforms,
             Facet.PLACE: landing_page(stored),
-            **{facet: content.was_shown_in(one) for facet, one in placements.items() if one},
+            **{facet: content.was_shown_in(code) for facet, code in placements.items() if code},
         }
-        known.update({facet: stored.count for facet, one in answers.items() if one is not None})
-    total = len(among) if total is None else total
+        known_counts.update(
+            {facet: stored.count for facet, value in values.items() if value is not None}
+        )
+    total = len(candidates) if total is None else total
     return {
-        facet: (known[facet], max(total, known[facet]))
+        facet: (known_counts[facet], max(total, known_counts[facet]))
         for facet in (Facet.COUNTRY, Facet.PLATFORM, Facet.PLACE)
     }
 
 
 @dataclass(slots=True)
 class Chosen:
-    """Ads sorted by whether they match."""
+    """The result of filtering ads in memory."""
 
     matching: list[StoredAd] = field(default_factory=list)
     at_other_times: list[StoredAd] = field(default_factory=list)
-    """They match in everything but when they were shown."""
+    """Ads that match all filters except those on time."""
     counts: dict[Facet, Counter[str]] = field(
         default_factory=lambda: {facet: Counter() for facet in Facet}
     )
-    """How many ads each value would give, if only this value was changed."""
+    """Per facet and value: how many ads would match if only that filter changed."""
 
 
 def choose(ads: Iterable[StoredAd], query: DomainQuery, as_of: AsOf) -> Chosen:
-    """Return the ads that match, and those that nearly do."""
-    wanted = [(facet, value) for facet in Facet if (value := getattr(query, facet.value))]
-    chosen = Chosen()
-    counts = chosen.counts
+    """Apply the query's filters to the ads, and count the matches for each facet value."""
+    filters = [(facet, value) for facet in Facet if (value := getattr(query, facet.value))]
+    result = Chosen()
+    counts = result.counts
     counts[Facet.SHOWN].update(dict.fromkeys(Shown, 0))
     for stored in ads:
-        place = landing_page(stored)
+        landing = landing_page(stored)
         values: Mapping[Facet, Collection[str]] = {
-            Facet.SHOWN: _kinds(stored, as_of) if query.period.has(stored.ad) else (),
+            Facet.SHOWN: _categories(stored, as_of) if query.period.has(stored.ad) else (),
             Facet.FORMAT: (stored.ad.format,),
             Facet.COUNTRY: stored.content.countries or (),
             Facet.ADVERTISER: (stored.ad.advertiser_id,),
-            Facet.PLACE: (place,) if place else (),
+            Facet.PLACE: (landing,) if landing else (),
             Facet.PLATFORM: stored.content.platforms or (),
         }
-        missed = [facet for facet, value in wanted if value not in values[facet]]
-        if not missed:
-            chosen.matching.append(stored)
-        elif missed == [Facet.SHOWN]:
-            chosen.at_other_times.append(stored)
-        if len(missed) <= 1:
-            for facet in missed or counts:
+        failed = [facet for facet, value in filters if value not in values[facet]]
+        if not failed:
+            result.matching.append(stored)
+        elif failed == [Facet.SHOWN]:
+            result.at_other_times.append(stored)
+        # A match counts for every facet. An ad that fails one filter counts only for that facet.
+        if len(failed) <= 1:
+            for facet in failed or counts:
                 for value in values[facet]:
                     counts[facet][value] += stored.count
-        if missed in ([], [Facet.PLATFORM]):
+        if failed in ([], [Facet.PLATFORM]):
             for value in PLATFORM_NAMES.keys() & stored.content.looked_up:
-                counts[Facet.PLATFORM][value] += 0  # a number only for those that were looked up
-    return chosen
+                counts[Facet.PLATFORM][value] += 0  # show 0 for a platform that was searched
+    return result
 
 
-def _kinds(stored: StoredAd, as_of: AsOf) -> Sequence[Shown]:
+def _categories(stored: StoredAd, as_of: AsOf) -> Sequence[Shown]:
     kinds = as_of.kinds(stored.ad)
     return (Shown.RUNNING, *kinds) if as_of.is_running(stored.ad, stored.last_fetch_id) else kinds
 
 
-class _Window:
+class _NewestAdsReader:
     """Reads the newest ads of a large domain, at most `count` at once."""
 
     def __init__(self, connection: Connection, query: DomainQuery, as_of: AsOf, count: int) -> None:
@@ -230,13 +249,17 @@ class _Window:
         return self._newest(AdSort.FIRST_SHOWN, until=self._as_of.until)
 
     def notable(self, page: DomainPage) -> tuple[StoredAd, ...]:
-        """Return of `recent` what outlines cannot stand for: unread ads, and news of its checks."""
-        checked = min(filter(None, (fetch.finished_at for fetch in page.fetches)), default=page.now)
+        """Return the recent ads that outlines cannot replace: unread, or new in a listed check."""
+        oldest_check = min(
+            filter(None, (fetch.finished_at for fetch in page.fetches)), default=page.now
+        )
         query = self._list_query(AdSort.LAST_SHOWN)
-        return tuple(unread_or_young_ads(self._connection, query, self._count, new_from(checked)))
+        return tuple(
+            unread_or_young_ads(self._connection, query, self._count, new_from(oldest_check))
+        )
 
     def matching(self, recent: tuple[StoredAd, ...]) -> tuple[tuple[StoredAd, ...], bool]:
-        """Return ads in which those that match come first, and whether all of these are there."""
+        """Return ads beginning with the matches, and whether all matches are among them."""
         shown, ads = self._query.shown, recent
         if self._query.on is None and shown is Shown.NEW:
             ads = self._newest(AdSort.FIRST_SHOWN)
@@ -244,47 +267,52 @@ class _Window:
             ads = self._newest(AdSort.LAST_SHOWN, until=self._as_of.quiet)
         if len(ads) < self._count:
             return ads, True
-        return ads, self._query.on is None and shown not in _kinds(ads[-1], self._as_of)
+        return ads, self._query.on is None and shown not in _categories(ads[-1], self._as_of)
 
     def in_period(self) -> tuple[tuple[StoredAd, ...], bool]:
-        """Return ads of the period from among a limited number, and whether there are no others."""
-        asked, bounds = self._query, self._as_of.bounds(self._query.shown)
-        sort = AdSort.natural(asked.shown, asked.period)
+        """Return the period's ads from a bounded scan, and whether these are all of them."""
+        filters, bounds = self._query, self._as_of.bounds(self._query.shown)
+        sort = AdSort.natural(filters.shown, filters.period)
         query = AdQuery(
-            asked.domain, asked.format, asked.advertiser_id, sort, bounds, period=asked.period
+            filters.domain,
+            filters.format,
+            filters.advertiser_id,
+            sort,
+            bounds,
+            period=filters.period,
         )
-        found = list_ads(self._connection, query, self._count)
-        return found.ads, found.older is None
+        ad_list = list_ads(self._connection, query, self._count)
+        return ad_list.ads, ad_list.older is None
 
     def _newest(self, sort: AdSort, *, until: date = date.max) -> tuple[StoredAd, ...]:
         query = self._list_query(sort)
         return tuple(newest_ads(self._connection, query, self._count, before=end_of(until)))
 
     def _list_query(self, sort: AdSort) -> AdQuery:
-        asked = self._query
-        bounds = self._as_of.bounds(asked.shown) if asked.shown is Shown.RUNNING else Bounds()
-        return AdQuery(asked.domain, asked.format, asked.advertiser_id, sort, bounds)
+        filters = self._query
+        bounds = self._as_of.bounds(filters.shown) if filters.shown is Shown.RUNNING else Bounds()
+        return AdQuery(filters.domain, filters.format, filters.advertiser_id, sort, bounds)
 
 
-def _counted_in_period(
+def _read_period_counts(
     connection: Connection, query: DomainQuery, as_of: AsOf
 ) -> tuple[Mapping[Facet, Mapping[str, int]], bool]:
-    """Return the numbers of ads in a period of a large domain, and whether they may be too low."""
+    """Return a large domain's facet counts for a period, and whether they may be too low."""
     by_format, is_cut = count_by_format(connection, query, as_of)
     ads = sum(count for kind, count in by_format.items() if query.format in {None, kind})
     return {Facet.SHOWN: {query.shown: ads}, Facet.FORMAT: dict(by_format.items())}, is_cut
 
 
-def _counted(
+def _read_facet_counts(
     connection: Connection, page: DomainPage, query: DomainQuery, as_of: AsOf
 ) -> Mapping[Facet, Mapping[str, int]]:
-    """Return the numbers of ads in a large domain, from its counters."""
-    figures, payers = page.figures, page.payers
+    """Return a large domain's counts by time, format and advertiser, from the daily counters."""
+    figures, advertisers = page.figures, page.payers
     if query.advertiser_id is not None:
         figures = read_figures(connection, page.domain, as_of, query.advertiser_id)
     if query.format is not None:
-        is_recent = query.shown in {*_CURRENT, Shown.NEW, Shown.QUIET}
-        payers = tuple(
+        is_recent = query.shown in {*_CURRENT_KINDS, Shown.NEW, Shown.QUIET}
+        advertisers = tuple(
             read_payers(
                 connection,
                 page.domain,
@@ -294,9 +322,14 @@ def _counted(
                 only_recent=is_recent,
             )
         )
-    of_format = [figures.get(one) for one in AdFormat if query.format in {None, one}]
+    selected = [figures.get(kind) for kind in AdFormat if query.format in {None, kind}]
     return {
-        Facet.SHOWN: {one: sum(f.of(one) for f in of_format if f) for one in Shown},
-        Facet.FORMAT: {one: found.of(query.shown) for one, found in figures.items()},
-        Facet.ADVERTISER: {one.advertiser_id: one.figures.of(query.shown) for one in payers},
+        Facet.SHOWN: {
+            shown: sum(counts.of(shown) for counts in selected if counts) for shown in Shown
+        },
+        Facet.FORMAT: {kind: counts.of(query.shown) for kind, counts in figures.items()},
+        Facet.ADVERTISER: {
+            advertiser.advertiser_id: advertiser.figures.of(query.shown)
+            for advertiser in advertisers
+        },
     }

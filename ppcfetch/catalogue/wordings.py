@@ -1,7 +1,11 @@
-"""What the ads of a domain say: equal ones together, and how two texts differ.
+"""Group duplicate ads for display, and compare ad texts word by word.
 
-Ads are grouped at display time, so the rules can change without a migration. The price is that the
-first view after a change has to pass every different ad that was read.
+A *wording* is a text that ads share: ten identical ads have one wording. A *card* is a tile on a
+page that represents one advertiser's duplicates. Grouping works on outlines (lightweight records of
+ads), whose `look` is the perceptual hash of the ad's picture.
+
+Ads are grouped at display time, so the rules can change without a migration. In return, the first
+page view after a change has to process every distinct ad whose content is known.
 """
 
 import re
@@ -18,75 +22,78 @@ from ppcfetch.catalogue.views import Content, Outline, StoredAd
 from ppcfetch.text.folding import wording_key
 
 ALIKE_BITS = 4
-"""Pictures whose looks differ in no more bits are the same one, perhaps saved again."""
-_ALL_BITS = 2**64 - 1
+"""Pictures count as the same, perhaps re-encoded, if their hashes differ in at most so many
+bits."""
+_HASH_MASK = 2**64 - 1
 MAX_PLACE_LENGTH = 60
-_NUMBERS = re.compile(r"\d+")
-_PIECES = re.compile(r"\s*[\u3040-\u30ff\u3400-\u9fff]|\s*[^\s\u3040-\u30ff\u3400-\u9fff]+\s*")
-"""Words with the space after them. In Chinese and Japanese, each character is one."""
-_DASHES = dict.fromkeys(range(0x2010, 0x2016), "-")
+_NUMBER_PATTERN = re.compile(r"\d+")
+_WORD_PATTERN = re.compile(
+    r"\s*[\u3040-\u30ff\u3400-\u9fff]|\s*[^\s\u3040-\u30ff\u3400-\u9fff]+\s*"
+)
+"""Matches a word with the space around it. Each Chinese or Japanese character counts as a word."""
+_DASHES_TO_HYPHEN = dict.fromkeys(range(0x2010, 0x2016), "-")
 
 Alike = Sequence[Outline]
-"""The outlines of `SameAds`."""
+"""A group of duplicate ads, like `SameAds` but as outlines."""
 
 
 @dataclass(frozen=True, slots=True)
 class SameAds:
-    """Ads that say the same, or look the same if they say nothing."""
+    """A group of ads with the same text or, if they have no text, the same picture."""
 
     ads: tuple[StoredAd, ...]
     """At least one; the most recently shown first."""
 
     @property
     def count(self) -> int:
-        """How many they are."""
-        return sum(one.count for one in self.ads)
+        """The number of ads in the group, including each ad's copies."""
+        return sum(stored.count for stored in self.ads)
 
     @property
     def ids(self) -> Iterator[str]:
-        """The ID of each of them."""
-        return (creative for one in self.ads for creative in one.ids)
+        """The creative IDs of all ads in the group."""
+        return (creative_id for stored in self.ads for creative_id in stored.ids)
 
     @property
     def face(self) -> StoredAd:
-        """The ad that stands for all of them: the newest one that can be seen."""
-        return next((one for one in self.ads if one.content.picture), self.ads[0])
+        """The representative ad: the newest with a picture, or else simply the newest."""
+        return next((stored for stored in self.ads if stored.content.picture), self.ads[0])
 
     @property
     def content(self) -> Content:
-        """What they say and look like."""
+        """The text and picture of the representative ad."""
         return self.face.content
 
     @property
     def first_shown(self) -> datetime | None:
-        """When the first of them was first shown; None if it is not known for all."""
-        return earliest([one.ad for one in self.ads])
+        """The earliest start of any ad; None if any ad's start is unknown."""
+        return earliest([stored.ad for stored in self.ads])
 
     @property
     def last_shown(self) -> datetime | None:
-        """When the last of them was last shown."""
-        return latest([one.ad for one in self.ads])
+        """The latest time at which any ad was shown."""
+        return latest([stored.ad for stored in self.ads])
 
     @property
     def days_shown(self) -> int | None:
-        """On how many days the ad was shown that was shown on the most."""
-        return longest([one.ad for one in self.ads])
+        """The largest number of days on which a single ad was shown."""
+        return longest([stored.ad for stored in self.ads])
 
     @property
     def countries(self) -> tuple[str, ...]:
-        """Where they were shown, as far as is known."""
-        found = {country for one in self.ads for country in one.content.countries or ()}
-        return tuple(sorted(found))
+        """The countries in which any ad is known to have been shown."""
+        countries = {country for stored in self.ads for country in stored.content.countries or ()}
+        return tuple(sorted(countries))
 
     @property
     def advertisers(self) -> frozenset[str]:
-        """Who pays for them."""
-        return frozenset(one.ad.advertiser_id for one in self.ads)
+        """The IDs of the ads' advertisers."""
+        return frozenset(stored.ad.advertiser_id for stored in self.ads)
 
 
 @dataclass(frozen=True, slots=True)
 class Change:
-    """A piece of a text: kept, left out or added."""
+    """A segment of a text diff: unchanged, removed or added."""
 
     text: str
     was: bool
@@ -96,89 +103,93 @@ class Change:
 
 
 def fold_ads(ads: Iterable[StoredAd]) -> Sequence[SameAds]:
-    """Return the ads that one card can stand for together, as `by_card` groups them."""
-    return list(map(_same_ads, by_card(map(Outline.of, ads))))
+    """Group fully loaded ads into cards; see `by_card`."""
+    return list(map(_group_from_outlines, by_card(map(Outline.of, ads))))
 
 
 def wordings(ads: Iterable[StoredAd]) -> Sequence[SameAds]:
-    """Return each wording with its ads, as `by_wording` groups them."""
-    return list(map(_same_ads, by_wording(map(Outline.of, ads))))
+    """Group fully loaded ads by wording; see `by_wording`."""
+    return list(map(_group_from_outlines, by_wording(map(Outline.of, ads))))
 
 
 def by_card(ads: Iterable[Outline]) -> Sequence[Alike]:
-    """Return the ads that one card can stand for together, in the order of their newest.
+    """Group outlines into cards, keeping the input order.
 
-    They have the same advertiser and format. Ads that were not read yet are one card.
+    A card's ads share advertiser, format and named domain, and have the same text or else the same
+    picture. Ads with neither are grouped by download state, so pending ads form one card.
     """
     groups: dict[Hashable, list[Outline]] = defaultdict(list)
-    looks: dict[Hashable, list[int]] = defaultdict(list)
-    for one in ads:
-        account = (one.advertiser_id, one.format, one.named)
-        if one.wording is not None:
-            groups[account, one.wording, _numbers(one.headline)].append(one)
-        elif one.look is not None:
-            groups[account, _known_look(looks[account], one.look)].append(one)
+    hashes: dict[Hashable, list[int]] = defaultdict(list)
+    for ad in ads:
+        base_key = (ad.advertiser_id, ad.format, ad.named)
+        if ad.wording is not None:
+            groups[base_key, ad.wording, _numbers_in(ad.headline)].append(ad)
+        elif ad.look is not None:
+            groups[base_key, _find_or_add_hash(hashes[base_key], ad.look)].append(ad)
         else:
-            groups[account, one.state].append(one)
+            groups[base_key, ad.state].append(ad)
     return list(groups.values())
 
 
 def by_wording(ads: Iterable[Outline]) -> Sequence[Alike]:
-    """Return the ads of each wording, of all advertisers together.
+    """Group outlines by wording across advertisers, omitting ads without text.
 
-    Ads with the same headline have the same wording, since most pictures show nothing else.
+    Equal headlines count as the same wording, since most pictures of ads show no other text.
     """
     groups: dict[Hashable, list[Outline]] = defaultdict(list)
-    for one in ads:
-        if one.wording is not None:
-            words, numbers = headline_key(one.headline)
-            groups[words or one.wording, numbers].append(one)
+    for ad in ads:
+        if ad.wording is not None:
+            words, numbers = headline_key(ad.headline)
+            groups[words or ad.wording, numbers].append(ad)
     return list(groups.values())
 
 
 def headline_key(headline: str | None) -> tuple[str | None, tuple[str, ...]]:
-    """Return what is equal for the headlines of one wording: their words and their numbers."""
-    return wording_key(headline, None), _numbers(headline)
+    """Return the key by which headlines are grouped: (normalised words, numbers)."""
+    return wording_key(headline, None), _numbers_in(headline)
 
 
 def earliest(ads: Sequence[Ad | Outline]) -> datetime | None:
-    """Return when the first of some ads was first shown; None if it is not known for all."""
+    """Return the earliest `first_shown`, or None if any ad lacks that date."""
     if len(ads) == 1:
         return ads[0].first_shown
-    first = [one.first_shown for one in ads]
-    return min(shown for shown in first if shown) if all(first) else None
+    starts = [ad.first_shown for ad in ads]
+    return min(start for start in starts if start) if all(starts) else None
 
 
 def latest(ads: Sequence[Ad | Outline]) -> datetime | None:
-    """Return when the last of some ads was last shown."""
+    """Return the latest known `last_shown`."""
     if len(ads) == 1:
         return ads[0].last_shown
-    return max([one.last_shown for one in ads if one.last_shown], default=None)
+    return max([ad.last_shown for ad in ads if ad.last_shown], default=None)
 
 
 def longest(ads: Sequence[Ad | Outline]) -> int | None:
-    """Return on how many days the ad was shown that was shown on the most."""
+    """Return the largest known `days_shown`."""
     if len(ads) == 1:
         return ads[0].days_shown or None
-    return max([one.days_shown for one in ads if one.days_shown], default=None)
+    return max([ad.days_shown for ad in ads if ad.days_shown], default=None)
 
 
 def changes(old: str, new: str) -> Iterator[Change]:
-    """Return how a text became another one, word by word.
+    """Yield the segments of a word-by-word diff from `old` to `new`.
 
     All dashes count as equal: OCR confuses them, and a new one before a price reads as a minus.
     """
-    before, after = _PIECES.findall(old), _PIECES.findall(new)
-    was, now = ([word.strip().translate(_DASHES) for word in text] for text in (before, after))
-    matcher = SequenceMatcher(None, was, now, autojunk=False)
-    for kind, first, last, start, end in matcher.get_opcodes():
+    old_words, new_words = _WORD_PATTERN.findall(old), _WORD_PATTERN.findall(new)
+    old_keys, new_keys = (
+        [word.strip().translate(_DASHES_TO_HYPHEN) for word in words]
+        for words in (old_words, new_words)
+    )
+    matcher = SequenceMatcher(None, old_keys, new_keys, autojunk=False)
+    for kind, old_start, old_end, new_start, new_end in matcher.get_opcodes():
         if kind == "equal":
-            yield Change("".join(after[start:end]), was=True, now=True)
+            yield Change("".join(new_words[new_start:new_end]), was=True, now=True)
             continue
-        if last > first:
-            yield Change("".join(before[first:last]), was=True, now=False)
-        if end > start:
-            yield Change("".join(after[start:end]), was=False, now=True)
+        if old_end > old_start:
+            yield Change("".join(old_words[old_start:old_end]), was=True, now=False)
+        if new_end > new_start:
+            yield Change("".join(new_words[new_start:new_end]), was=False, now=True)
 
 
 def landing_page(stored: StoredAd) -> str | None:
@@ -187,39 +198,39 @@ def landing_page(stored: StoredAd) -> str | None:
     Query strings are left out, since most only tell the advertiser who has clicked.
     """
     url = stored.content.words.landing_url
-    return _place(url, stored.domain.name) if url else None
+    return _shorten_url(url, stored.domain.name) if url else None
 
 
 @lru_cache(maxsize=10_000)
-def _place(landing_url: str, domain: str) -> str | None:
+def _shorten_url(landing_url: str, domain: str) -> str | None:
     url = urlsplit(landing_url)
     if not url.hostname:
         return None
     host = url.hostname.removeprefix("www.")
     path = "".join(filter(str.isprintable, unquote(url.path))).rstrip("/") or "/"
-    shown = path if host == domain else host + path.rstrip("/")
-    return shown if len(shown) <= MAX_PLACE_LENGTH else shown[: MAX_PLACE_LENGTH - 1] + "…"
+    label = path if host == domain else host + path.rstrip("/")
+    return label if len(label) <= MAX_PLACE_LENGTH else label[: MAX_PLACE_LENGTH - 1] + "…"
 
 
-def _same_ads(alike: Alike) -> SameAds:
-    return SameAds(tuple(one.stored for one in alike if one.stored))
+def _group_from_outlines(outlines: Alike) -> SameAds:
+    return SameAds(tuple(outline.stored for outline in outlines if outline.stored))
 
 
 @lru_cache(maxsize=10_000)
-def _numbers(headline: str | None) -> tuple[str, ...]:
-    """Return what tells offers with the same wording apart."""
-    return tuple(_NUMBERS.findall(headline or ""))
+def _numbers_in(headline: str | None) -> tuple[str, ...]:
+    """Return a headline's numbers, which keep "20% off" and "30% off" in separate groups."""
+    return tuple(_NUMBER_PATTERN.findall(headline or ""))
 
 
 def are_alike(look: int, other: int) -> bool:
-    """Return whether two pictures are the same one, perhaps saved again."""
-    return ((look ^ other) & _ALL_BITS).bit_count() <= ALIKE_BITS
+    """Return whether two perceptual hashes are close enough to be of the same picture."""
+    return ((look ^ other) & _HASH_MASK).bit_count() <= ALIKE_BITS
 
 
-def _known_look(known: list[int], look: int) -> int:
-    """Return the similar look among the known ones, or add this one."""
-    for one in known:
-        if are_alike(one, look):
-            return one
-    known.append(look)
-    return look
+def _find_or_add_hash(known_hashes: list[int], picture_hash: int) -> int:
+    """Return a similar known hash. If there is none, add `picture_hash` and return it."""
+    for known_hash in known_hashes:
+        if are_alike(known_hash, picture_hash):
+            return known_hash
+    known_hashes.append(picture_hash)
+    return picture_hash

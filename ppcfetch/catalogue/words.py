@@ -1,4 +1,8 @@
-"""Sentences about ads and fetches, for the site and the commands."""
+"""User-facing labels and sentences about ads and checks, shared by the site and the CLI.
+
+A check (`Fetch` in code) updates the ads of a domain or advertiser from Google's ad archive. A full
+check reads the archive's whole listing; a short one (`is_refresh`) only the recently shown ads.
+"""
 
 import re
 from collections.abc import Collection
@@ -40,23 +44,25 @@ MALFORMED = _(
     "Some values in the archive’s responses were incomplete or malformed. Such a value stays"
     " empty; an ad is left out only if its ID or its domain is wrong."
 )
-"""What the warnings of a check mean."""
+"""The explanation that is shown when a check has warnings."""
 POLITICAL = _("This is a political advertiser, and political ads are not covered.")
 HIDDEN = _("an unexpected error; operators can see it")
 UNREADABLE = _("the archive answered in a way that we do not understand yet")
-_FIELD = re.compile("the archive's field .*", re.DOTALL)
-_REFUSAL = re.compile(r"\b(?:the archive|(?P<provider>\w+)) rejects the request.*", re.DOTALL)
-_NOT_OURS = re.compile(rf"(?:^|(?<=: ))(?:(?:{UNEXPECTED} )?[\w.]+: |Expected `)")
-"""The beginning of an unexpected error, or of a parser's own words. Older errors are stored without
-the first word."""
+_FIELD_ERROR_PATTERN = re.compile("the archive's field .*", re.DOTALL)
+_REFUSAL_PATTERN = re.compile(
+    r"\b(?:the archive|(?P<provider>\w+)) rejects the request.*", re.DOTALL
+)
+_RAW_ERROR_PATTERN = re.compile(rf"(?:^|(?<=: ))(?:(?:{UNEXPECTED} )?[\w.]+: |Expected `)")
+"""Matches where text from an exception or parser begins, such as "KeyError: ". Older errors were
+stored without the `UNEXPECTED` prefix."""
 
 
 def public_error(text: str | None) -> str:
-    """Return a stored error as anyone may read it: without what others wrote."""
-    text = _FIELD.sub(UNREADABLE, text or "")
-    text = _REFUSAL.sub(_describe_refusal, text)
-    found = _NOT_OURS.search(text)
-    return text[: found.start()] + HIDDEN if found else text
+    """Make a stored error safe to show, by replacing text from other servers and from libraries."""
+    text = _FIELD_ERROR_PATTERN.sub(UNREADABLE, text or "")
+    text = _REFUSAL_PATTERN.sub(_describe_refusal, text)
+    raw_error = _RAW_ERROR_PATTERN.search(text)
+    return text[: raw_error.start()] + HIDDEN if raw_error else text
 
 
 def _describe_refusal(refusal: re.Match[str]) -> str:
@@ -64,7 +70,7 @@ def _describe_refusal(refusal: re.Match[str]) -> str:
 
 
 def advise_on_check(page: DomainPage) -> str:
-    """Return what an operator can do if the source holds up or has failed the latest check."""
+    """Return advice for operators if the archive delays or has failed the latest check, or ""."""
     latest, advice = page.latest, None
     if latest and latest.state is FetchState.ACTIVE:
         advice = page.waiting.pace.advice or advice_for(page.waiting.error)
@@ -74,7 +80,7 @@ def advise_on_check(page: DomainPage) -> str:
 
 
 def describe_disorder(page: DomainPage) -> str:
-    """Return why a domain has no short checks at present; empty if the archive keeps its order."""
+    """Explain that an unsorted listing rules out short checks; return "" if it is sorted."""
     checks = filter(None, (page.latest, page.complete)) if page.complete else ()
     if not any(check.is_out_of_order for check in checks):
         return ""
@@ -85,16 +91,16 @@ def describe_disorder(page: DomainPage) -> str:
 
 
 def describe_cut_list(listing: Listing) -> str:
-    """Return why a domain has no chart although its check is complete."""
-    words = _(
+    """Explain that a complete check has no chart because the archive's listing ended early."""
+    template = _(
         "The archive has listed only {} of at least {} ads. The chart follows once a check"
         " gets the rest."
     )
-    return words.format(number(listing.ads), number(listing.total))
+    return template.format(number(listing.ads), number(listing.total))
 
 
 def describe_state(fetch: Fetch, *, is_job_queued: bool = False) -> str:
-    """Return where a fetch is. One that has started goes back to the queue between its turns."""
+    """Return a check's status label. A started check may be queued again between its runs."""
     if fetch.state is not FetchState.ACTIVE:
         return STATES[fetch.state]
     if not fetch.started_at:
@@ -103,7 +109,7 @@ def describe_state(fetch: Fetch, *, is_job_queued: bool = False) -> str:
 
 
 def describe_scope(fetch: Fetch) -> str:
-    """Return how much of the archive's list a fetch reads."""
+    """Describe which ads a check reads: all, or those shown since a date."""
     if fetch.is_refresh:
         return _("ads shown since {}").format(shown_day(fetch.until))
     if fetch.in_order:
@@ -112,7 +118,7 @@ def describe_scope(fetch: Fetch) -> str:
 
 
 def describe_changes(fetch: Fetch) -> str:
-    """Return what a fetch changed, such as 14 new, 3 changed, 5 not seen."""
+    """Summarise a check's changes, such as "14 new, 3 changed, 5 not seen"."""
     parts = [
         _("{} new").format(number(fetch.new)),
         _("{} changed").format(number(fetch.changed)),
@@ -130,14 +136,14 @@ def describe_first_day(shown: Exposure) -> str:
 
 
 def count_active(count: int, until: date | None = None) -> str:
-    """Return a number of active ads as pages name them, so that nobody takes them for running."""
+    """Format a count of active ads, naming the 30 days so that it is not read as "running now"."""
     if until:
         return _("{} shown in the 30 days to {}").format(count_ads(count), day(until))
     return _("{} shown in the last 30 days").format(count_ads(count))
 
 
 def count_ads(count: int) -> str:
-    """Return a number of ads, such as 2,350 ads."""
+    """Format a count, such as "2,350 ads"."""
     return plural(count, "{} ad", "{} ads")
 
 
@@ -147,8 +153,11 @@ def describe_gaps(
     platform: tuple[int, int] | None = None,
     country: tuple[int, int] | None = None,
 ) -> list[str]:
-    """Return what filters cannot tell; a pair says for how many of how many ads one is known."""
-    partly = (
+    """Return warnings about ads that lack the data that a filter needs.
+
+    `undated` counts ads with a missing date. Each pair is (ads with a known value, all ads).
+    """
+    templates_and_counts = (
         (
             _("This platform is known for {} of {}. The others are left out, but may match."),
             platform,
@@ -157,7 +166,7 @@ def describe_gaps(
     )
     gaps = [
         sentence.format(number(counts[0]), count_ads(counts[1]))
-        for sentence, counts in partly
+        for sentence, counts in templates_and_counts
         if counts and counts[0] < counts[1]
     ]
     if undated:
@@ -172,14 +181,14 @@ def describe_gaps(
 
 
 def count_pages(count: int) -> str:
-    """Return a number of archive pages."""
+    """Format a count of archive pages, such as "3 pages"."""
     return plural(count, "{} page", "{} pages")
 
 
 def describe_no_ads(
     *, is_unknown: bool, is_political: bool = False, is_confirmed: bool = True
 ) -> str:
-    """Return why a check of an advertiser found nothing; not every source can confirm its ID."""
+    """Explain why an advertiser has no ads. Not every data source can confirm that an ID exists."""
     if is_unknown:
         return _("The archive knows no advertiser with this ID.")
     if is_political:
@@ -190,21 +199,23 @@ def describe_no_ads(
 
 
 def count_targets(targets: Collection[DomainName]) -> str:
-    """Return how many domains and advertisers these are, such as 2 domains and 1 advertiser."""
-    count = sum(1 for target in targets if target.advertiser_id)
-    return count_followed(len(targets) - count, count)
+    """Count targets by kind, such as "2 domains and 1 advertiser"."""
+    advertiser_count = sum(1 for target in targets if target.advertiser_id)
+    return count_followed(len(targets) - advertiser_count, advertiser_count)
 
 
 def count_followed(domains: int, advertisers: int) -> str:
-    """Return numbers of domains and advertisers in words, without a number that is zero."""
-    first = plural(domains, "{} domain", "{} domains")
-    second = plural(advertisers, "{} advertiser", "{} advertisers")
+    """Format both counts, omitting a zero. If both are zero, return "0 domains"."""
+    domains_text = plural(domains, "{} domain", "{} domains")
+    advertisers_text = plural(advertisers, "{} advertiser", "{} advertisers")
     if domains and advertisers:
-        return _("{} and {}").format(first, second)
-    return second if advertisers else first
+        return _("{} and {}").format(domains_text, advertisers_text)
+    return advertisers_text if advertisers else domains_text
 
 
 def describe_loss(ads: int) -> str:
-    """Return that a check has confirmed the loss of nearly all ads."""
-    words = _("The archive no longer lists {}, as two checks in a row show. We kept what we had.")
-    return words.format(count_ads(ads))
+    """Explain that a second check has confirmed that nearly all ads have left the archive."""
+    template = _(
+        "The archive no longer lists {}, as two checks in a row show. We kept what we had."
+    )
+    return template.format(count_ads(ads))

@@ -1,4 +1,9 @@
-"""Read whose accounts advertisers are. Whatever shows or sends that asks here."""
+"""Load the verdicts on advertisers, for every page and notification that shows them.
+
+A verdict says whether an advertiser is a domain's own account, a partner or somebody else. It comes
+from a user, or else from the advertiser's record: its name and ad history (see `verdicts.rule`).
+Keys are (domain, advertiser ID) pairs. `viewer` is a user's ID, or None for an anonymous visitor.
+"""
 
 from collections.abc import Collection, Mapping
 from dataclasses import replace
@@ -14,7 +19,9 @@ from ppcfetch.verdicts.names import likeness
 from ppcfetch.verdicts.rule import ESTABLISHED, YEAR, Account, Record, Verdict, speaks_for_owner
 from ppcfetch.verdicts.store import Key, read_flagged, read_given_verdicts, read_said
 
-_RECORDS = planned_once("""
+# One row per key: the advertiser's name, ad count and dates (`held`), and the totals of its domain
+# (`whole`). An advertiser is established if its ads span at least :established.
+_SELECT_RECORDS = planned_once("""
 WITH asked AS (
     SELECT * FROM unnest(CAST(:domains AS text[]), CAST(:ids AS text[])) AS one (domain, id)
 ), whole AS MATERIALIZED (
@@ -36,8 +43,9 @@ LEFT JOIN LATERAL (
 ) held ON true
 """)
 
-# The counters of all advertisers together have an empty ID.
-_LATE_ADS = planned_once("""
+# One row per key: how many ads started after the given day, for the advertiser and for the whole
+# domain. `ad_days` stores the domain's totals under an empty advertiser ID.
+_COUNT_RECENT_ADS = planned_once("""
 SELECT asked.domain, asked.id, late.*
 FROM unnest(CAST(:domains AS text[]), CAST(:ids AS text[]), CAST(:days AS date[]))
     AS asked (domain, id, day)
@@ -53,7 +61,7 @@ CROSS JOIN LATERAL (
 def read_accounts(
     connection: Connection, keys: Collection[Key], viewer: int | None
 ) -> Mapping[Key, Account]:
-    """Return advertisers of domains as a person sees them; None is a visitor."""
+    """Return each advertiser's record, with the verdict that applies for the viewer."""
     return seen_by(connection, read_records(connection, keys), viewer)
 
 
@@ -63,61 +71,70 @@ def read_verdicts_and_owners(
     viewer: int | None,
     said_only: Collection[Key] = (),
 ) -> tuple[Mapping[Key, Verdict | None], Collection[Key]]:
-    """Return the verdicts, and the advertisers that speak for their domain's owner.
+    """Return the verdicts, and the advertisers whose ads are attributed to the domain's owner.
 
-    This is quicker than `read_accounts` for reviewed advertisers. No evidence is read for those
-    that are `said_only`.
+    This is faster than `read_accounts`, since it skips the records of advertisers with a user's
+    verdict. For the keys in `said_only`, only a user's verdict counts and no record is read.
     """
-    given = read_given_verdicts(connection, keys, viewer)
-    records = read_records(connection, {*keys}.difference(given, said_only))
-    verdicts = given | {key: Account(record).verdict for key, record in records.items()}
-    shares = {key: record.share for key, record in records.items()}
+    user_verdicts = read_given_verdicts(connection, keys, viewer)
+    records = read_records(connection, {*keys}.difference(user_verdicts, said_only))
+    verdicts = user_verdicts | {key: Account(record).verdict for key, record in records.items()}
+    fractions = {key: record.share for key, record in records.items()}
     return verdicts, {
-        key for key, one in verdicts.items() if speaks_for_owner(one, shares.get(key, 0))
+        key for key, verdict in verdicts.items() if speaks_for_owner(verdict, fractions.get(key, 0))
     }
 
 
 def seen_by(
     connection: Connection, records: Mapping[Key, Record], viewer: int | None
 ) -> Mapping[Key, Account]:
-    """Return the same from records that are at hand."""
+    """Like `read_accounts`, but for records that are already loaded."""
     if not records:
         return {}
     domains = {domain for domain, _advertiser in records}
-    said = read_said(connection, domains, viewer)
+    verdicts = read_said(connection, domains, viewer)
     flagged = frozenset[Key]() if viewer is None else read_flagged(connection, domains, viewer)
-    return {key: Account(one, said.get(key), key in flagged) for key, one in records.items()}
+    return {
+        key: Account(record, verdicts.get(key), key in flagged) for key, record in records.items()
+    }
 
 
 def read_records(connection: Connection, keys: Collection[Key]) -> Mapping[Key, Record]:
-    """Return the evidence alone, which is the same for everybody."""
+    """Return each advertiser's name match and ad history, which are the same for all viewers."""
     if not keys:
         return {}
-    found = connection.execute(_RECORDS, {**_arrays(keys), "established": ESTABLISHED})
-    rows = {(row.domain, row.id): row for row in as_named_tuples(found.all())}
-    records = {key: _record(row) for key, row in rows.items()}
-    if main := [key for key, record in records.items() if record.may_be_main]:
-        days = [(rows[key].last_shown - YEAR / 2).date() for key in main]
-        for late in connection.execute(_LATE_ADS, {**_arrays(main), "days": days}):
-            key = late.domain, late.id
-            early = (rows[key].ads - late.ads) / max(1, rows[key].all_ads - late.all_ads)
-            records[key] = replace(records[key], early_share=early)
+    result = connection.execute(
+        _SELECT_RECORDS, {**_key_parameters(keys), "established": ESTABLISHED}
+    )
+    rows = {(row.domain, row.id): row for row in as_named_tuples(result.all())}
+    records = {key: _record_from_row(row) for key, row in rows.items()}
+    # A recent flood of ads must not make an advertiser the owner, so measure its earlier fraction.
+    if candidates := [key for key, record in records.items() if record.may_be_main]:
+        cutoffs = [(rows[key].last_shown - YEAR / 2).date() for key in candidates]
+        for recent in connection.execute(
+            _COUNT_RECENT_ADS, {**_key_parameters(candidates), "days": cutoffs}
+        ):
+            key = recent.domain, recent.id
+            early_fraction = (rows[key].ads - recent.ads) / max(
+                1, rows[key].all_ads - recent.all_ads
+            )
+            records[key] = replace(records[key], early_share=early_fraction)
     return records
 
 
-def _arrays(keys: Collection[Key]) -> dict[str, list[str]]:
+def _key_parameters(keys: Collection[Key]) -> dict[str, list[str]]:
     return {"domains": [key[0] for key in keys], "ids": [key[1] for key in keys]}
 
 
-def _record(row: Row[Any]) -> Record:
-    # A payer without any first date may have been there from the start.
-    is_beside_undated = row.has_undated and row.first_shown is not None
+def _record_from_row(row: Row[Any]) -> Record:
+    # Another advertiser without a first date may have been there since the archive began.
+    has_undated_peer = row.has_undated and row.first_shown is not None
     return Record(
         likeness=likeness(row.name, DomainName(row.domain)),
         share=(row.ads or 0) / (row.all_ads or 1),
         first_shown=row.first_shown,
         last_shown=row.last_shown,
-        established_since=RECORDS_BEGIN if is_beside_undated else row.established_since,
+        established_since=RECORDS_BEGIN if has_undated_peer else row.established_since,
         tracked_since=row.tracked_since,
         came_later=bool(row.came_later),
     )

@@ -1,4 +1,8 @@
-"""How much a name is like a domain. Whole words are compared: Pineapple is no Apple.
+"""Compare an advertiser's name with a domain, as a clue to whether it is the domain's owner.
+
+Whole words are compared, so "Pineapple" does not match apple.example. Legal forms, articles and
+place names are *neutral*: they do not weaken a match. A domain's label is the part before its first
+dot.
 
 Legal forms come from `cleanco`. `rigour` knows more of them, but needs PyICU compiled.
 """
@@ -20,20 +24,20 @@ from ppcfetch.text.folding import fold
 from ppcfetch.words import LOCALE, plain
 
 MIN_LETTERS = 3
-"""A shorter name proves nothing."""
+"""A shorter domain label proves nothing, so it is rated `SIMILAR` at best."""
 MIN_SHARED = 4
-"""Letters of a first word that makes a name similar to a domain that begins or ends with it."""
-_ACRONYM = 4
-"""Letters up to which a name in capitals stays in capitals."""
+"""A name is `SIMILAR` if its first word of at least this length begins or ends the label."""
+_MAX_ACRONYM_LENGTH = 4
+"""An upper-case brand name up to this length stays in capitals; a longer one is title-cased."""
 
-# What cleanco lacks: other scripts, a few countries, and forms that are written out.
-_MORE_FORMS = (
+# Legal forms that cleanco lacks: other scripts, a few countries, and forms that are written out.
+_EXTRA_LEGAL_FORMS = (
     "株式会社 有限会社 合同会社 有限公司 有限责任公司 股份有限公司 주식회사 유한회사 тов ао зао "  # noqa: RUF001 - Cyrillic
     "בע״מ ذ.م.م aktiebolag aktiengesellschaft anonim şirketi şti dmcc fz fzco fze jsc p.a. "
     "pvt pty pte se ug haftungsbeschränkt tnhh osakeyhtiö aksjeselskap aktieselskab "
     "anpartsselskab kommanditgesellschaft berhad osaühing aktsiaselts s.l.u. s.a.u."
 )
-_PHRASES = (
+_LONG_LEGAL_FORMS = (
     "private limited, proprietary limited, public limited company, limited liability company, "
     "limited liability partnership, limited partnership, designated activity company, "
     "professional corporation, public company, joint stock company, free zone, sendirian berhad, "
@@ -48,10 +52,10 @@ _PHRASES = (
     "perseroan terbatas, công ty, cổ phần, trách nhiệm hữu hạn, акционерное общество, "
     "общество с ограниченной ответственностью, товариство з обмеженою відповідальністю"  # noqa: RUF001 - Cyrillic
 )
-_ORDINARY = re.compile(
+_ORDINARY_WORD_PATTERN = re.compile(
     r"\b(?:[Ss]pa|[Ss]ad|[Aa][dst]|[Vv]at|[Cc]oop|[Pp]rivate|[Uu]nlimited)\b(?!\.)"
 )
-"""Words that are legal forms only when written as such: S.p.A., SpA and SPA are, but Spa is not."""
+"""Matches ordinary words that resemble legal forms: Spa, but not S.p.A., SpA or SPA."""
 _ARTICLES = "the and of das der die und el la las los le les l il lo de het"
 _REGIONS = (
     "america anz apac benelux dach emea eu global iberia international korea latam nordic nordics "
@@ -61,28 +65,28 @@ _SPELLED_OUT = str.maketrans({"&": " and ", "ä": "ae", "ö": "oe", "ü": "ue"})
 
 
 class Likeness(IntEnum):
-    """How much a name is like a domain."""
+    """How closely a name matches a domain. The examples are for oak.example."""
 
     NONE = 0
     SIMILAR = 1
-    """It has the domain's name after other words, or shares a word with it."""
+    """The label follows other words ("Royal Oak"), or shares a word with the name."""
     BEGINS = 2
-    """Other words follow the domain's name."""
+    """Other words follow the label: "Oak Furniture"."""
     SAME = 3
-    """Only legal forms, articles and places surround the domain's name."""
+    """Only neutral words surround the label: "Oak UK Ltd"."""
 
 
 @lru_cache(maxsize=10_000)
 def likeness(name: str | None, domain: DomainName) -> Likeness:
-    """Return how much a name is like a domain, with or without its ending."""
-    written = plain(name).lower()
-    ordinary = {word.lower() for word in _ORDINARY.findall(plain(name))}
-    label, whole = _joined(domain.unicode.partition(".")[0]), _joined(domain.unicode)
-    found = max(
-        _likeness(fold(spelling).split(), label, whole, ordinary)
-        for spelling in (written, written.translate(_SPELLED_OUT))
+    """Rate how closely an advertiser's name matches the domain's label or the full domain."""
+    lowered = plain(name).lower()
+    ordinary = {word.lower() for word in _ORDINARY_WORD_PATTERN.findall(plain(name))}
+    label, full_domain = _normalise(domain.unicode.partition(".")[0]), _normalise(domain.unicode)
+    best = max(
+        _compare_words(fold(spelling).split(), label, full_domain, ordinary)
+        for spelling in (lowered, lowered.translate(_SPELLED_OUT))
     )
-    return found if len(label) >= MIN_LETTERS else min(found, Likeness.SIMILAR)
+    return best if len(label) >= MIN_LETTERS else min(best, Likeness.SIMILAR)
 
 
 @lru_cache(maxsize=10_000)
@@ -94,77 +98,90 @@ def brand_name(name: str | None, domain: DomainName) -> str:
     if likeness(name, domain) < Likeness.BEGINS:
         return ""
     words = plain(name).split()
-    wanted = _joined(domain.unicode), _joined(domain.unicode.partition(".")[0])
+    domain_forms = _normalise(domain.unicode), _normalise(domain.unicode.partition(".")[0])
     for spell in (str.lower, lambda word: word.lower().translate(_SPELLED_OUT)):
-        spelled = [_joined(spell(word)) for word in words]
-        for start, end in (run for text in wanted for run in _runs(spelled, text)):
-            found = " ".join(words[start:end]).strip(" ,.-")
-            return found.title() if found.isupper() and len(found) > _ACRONYM else found
+        spelled = [_normalise(spell(word)) for word in words]
+        for start, end in (span for form in domain_forms for span in _find_spans(spelled, form)):
+            brand = " ".join(words[start:end]).strip(" ,.-")
+            return brand.title() if brand.isupper() and len(brand) > _MAX_ACRONYM_LENGTH else brand
     return ""
 
 
-def _likeness(words: Sequence[str], label: str, whole: str, ordinary: Collection[str]) -> Likeness:
-    found = Likeness.NONE
-    for start, end in (*_runs(words, label), *_runs(words, whole)):
+def _compare_words(
+    words: Sequence[str], label: str, full_domain: str, ordinary: Collection[str]
+) -> Likeness:
+    """Rate a name's normalised words. Words in `ordinary` do not count as legal forms."""
+    best = Likeness.NONE
+    for start, end in (*_find_spans(words, label), *_find_spans(words, full_domain)):
         if not _are_neutral(words[:start], ordinary):
-            found = max(found, Likeness.SIMILAR)
+            best = max(best, Likeness.SIMILAR)
         elif _are_neutral(words[end:], ordinary):
             return Likeness.SAME
         else:
-            found = Likeness.BEGINS
-    first = next((word for word in words if len(word) >= MIN_SHARED), None)
-    if not found and first and (label.startswith(first) or label.endswith(first)):
+            best = Likeness.BEGINS
+    first_word = next((word for word in words if len(word) >= MIN_SHARED), None)
+    if not best and first_word and (label.startswith(first_word) or label.endswith(first_word)):
         return Likeness.SIMILAR
-    return found
+    return best
 
 
-def _runs(words: Sequence[str], wanted: str) -> Iterator[tuple[int, int]]:
-    """Yield where consecutive words begin and end that spell a text."""
+def _find_spans(words: Sequence[str], text: str) -> Iterator[tuple[int, int]]:
+    """Yield each (start, end) for which `words[start:end]`, joined together, equals `text`."""
     for start in range(len(words)):
         spelled = ""
         for end, word in enumerate(words[start:], start + 1):
             spelled += word
-            if spelled == wanted:
+            if spelled == text:
                 yield start, end
-            if not wanted.startswith(spelled):
+            if not text.startswith(spelled):
                 break
 
 
 def _are_neutral(words: Sequence[str], ordinary: Collection[str]) -> bool:
     """Return whether words are only legal forms, articles and places, such as B.V. or New York."""
+    # The lengths of the prefixes of `words` that can be split into neutral terms.
     ends = [0]
     for end in range(1, len(words) + 1):
-        runs = ("".join(words[start:end]) for start in ends)
-        if any(run in _neutral() and run not in ordinary for run in runs):
+        terms = ("".join(words[start:end]) for start in ends)
+        if any(term in _neutral_terms() and term not in ordinary for term in terms):
             ends.append(end)
     return ends[-1] == len(words)
 
 
 @cache
-def _neutral() -> frozenset[str]:
-    forms = (" ".join(words) for _count, words in prepare_default_terms())
+def _neutral_terms() -> frozenset[str]:
+    legal_forms = (" ".join(words) for _count, words in prepare_default_terms())
     cities = (zone.partition("/")[2] for zone in get_global("zone_territories") if _is_city(zone))
-    listed = [*f"{_MORE_FORMS} {_ARTICLES} {_REGIONS}".split(), *_PHRASES.split(", ")]
-    english = LOCALE.territories.values()
-    return frozenset(map(_joined, (*forms, *listed, *cities, *english, *_native_countries())))
+    extra = [
+        *f"{_EXTRA_LEGAL_FORMS} {_ARTICLES} {_REGIONS}".split(),
+        *_LONG_LEGAL_FORMS.split(", "),
+    ]
+    countries = LOCALE.territories.values()
+    return frozenset(
+        map(_normalise, (*legal_forms, *extra, *cities, *countries, *_native_country_names()))
+    )
 
 
 def _is_city(zone: str) -> bool:
+    """Return whether a time zone is named after a city, like Europe/Berlin."""
     area, *places = zone.split("/")
     return len(places) == 1 and area in {"Africa", "America", "Asia", "Australia", "Europe"}
 
 
-def _native_countries() -> Iterator[str]:
-    """Yield what countries call themselves. `Locale` would keep a megabyte of each language."""
-    spoken: dict[str, list[str]] = {}
+def _native_country_names() -> Iterator[str]:
+    """Yield each country's name in its own languages, such as Deutschland.
+
+    Babel's files are read directly, because `Locale` would cache a megabyte per language.
+    """
+    countries_by_language: dict[str, list[str]] = {}
     for country in map(str, LOCALE.territories):
         for language in get_official_languages(country, de_facto=True):
-            spoken.setdefault(language, []).append(country)
-    for language in filter(localedata.exists, spoken):
+            countries_by_language.setdefault(language, []).append(country)
+    for language in filter(localedata.exists, countries_by_language):
         data = Path(localedata.resolve_locale_filename(language)).read_bytes()
         names = pickle.loads(data).get("territories", {})  # noqa: S301 - a file of Babel
-        yield from filter(None, map(names.get, spoken[language]))
+        yield from filter(None, map(names.get, countries_by_language[language]))
 
 
-def _joined(text: str) -> str:
+def _normalise(text: str) -> str:
     return fold(text).replace(" ", "")

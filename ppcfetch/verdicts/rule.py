@@ -1,7 +1,11 @@
-"""The rule: the viewer's or their team's verdict, else an operator's, else what the evidence shows.
+"""Decide the verdict on an advertiser: a domain's own account, a partner or somebody else.
 
-Anybody can choose a name and anybody may have a login, also the advertiser. So a name counts only
-together with the history of paying, and another user's verdict is no more than a hint in review.
+A verdict from the viewing user or their team wins, then one from a site operator. Failing both, the
+advertiser's name and ad history may prove that it is the own account. `verdicts.accounts` loads the
+inputs. A check is an update of a domain's ads from Google's ad archive.
+
+An impostor can choose any name, and can also sign up here. So a name counts only together with a
+history of ads, and an unrelated user's verdict merely flags the advertiser for review.
 """
 
 from collections.abc import Sequence
@@ -13,39 +17,39 @@ from typing import NamedTuple
 from ppcfetch.verdicts.names import Likeness
 
 YEAR = timedelta(days=330)
-"""About a year: the archive drops older ads, so a steady payer may seem a little younger."""
+"""A little under a year: the archive drops older ads, so a steady advertiser may seem younger."""
 ESTABLISHED = timedelta(days=30)
-"""An account that has paid for so long is an established payer. Only then does its name count."""
+"""An advertiser is established once its ads span this long. Only then does its name count."""
 TOGETHER = timedelta(days=7)
-"""Accounts that began within this time came together."""
+"""Advertisers whose first ads are at most this far apart count as having started together."""
 SETTLED = timedelta(days=90)
-"""Until it has paid for so long, no newcomer is suggested as the owner."""
+"""A newcomer is not suggested as the owner until its ads span this long."""
 AGENCY = 3
-"""Other domains from which on a large payer is more likely an agency than the owner."""
+"""With this many other domains, a large advertiser is more likely an agency than the owner."""
 LARGE = 0.1
-"""The share of a domain's ads that makes a payer large."""
-_MAIN = 1 / 3
-"""The share of a domain's ads that makes an unreviewed payer one of the main payers."""
-_SEVERAL = 3
-"""Fewer ads are no real part of a domain's, unless they are those of a main payer."""
+"""An advertiser is large if it has at least this fraction of a domain's ads."""
+_MAIN_FRACTION = 1 / 3
+"""An unreviewed advertiser with this fraction of a domain's ads is one of its main advertisers."""
+_MIN_ADS = 3
+"""Fewer ads are too few to attribute to the owner, unless they are a main advertiser's."""
 
 
 class Verdict(StrEnum):
-    """Whose account an advertiser is."""
+    """How an advertiser is related to the owner of a domain."""
 
     OWN = "own"
     """The owner of the domain pays."""
     PARTNER = "partner"
-    """Somebody pays for the owner, such as an agency. Only a person can know."""
+    """Somebody pays for the owner, such as an agency. Only a user can give this verdict."""
     OTHER = "other"
 
 
 class Evidence(StrEnum):
-    """Why an advertiser's account is said to be whose."""
+    """The basis of a verdict."""
 
     PERSON = "person"
     NAME = "name"
-    """It has the name of the domain, is an established payer, and is no newcomer."""
+    """The advertiser's name matches the domain, and it is established and no newcomer."""
     MAIN_PAYER = "main payer"
     """Its name begins like the domain, and it has long paid for most of the ads."""
     OTHER_NAME = "other name"
@@ -54,32 +58,32 @@ class Evidence(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Said:
-    """The verdict of a person."""
+    """A verdict that a user gave."""
 
     verdict: Verdict
     set_by: int
     set_at: datetime
     by_operator: bool = True
-    """Else it is the viewer's own, or a colleague's."""
+    """If false, the author is the viewer or a colleague."""
 
 
 @dataclass(frozen=True, slots=True)
 class Record:
-    """What the archive shows of an account on a domain. Time alone changes none of it."""
+    """An advertiser's name match and ad history on a domain. Nothing depends on today's date."""
 
     likeness: Likeness = Likeness.NONE
     share: float = 0
-    """Of all stored ads to the domain."""
+    """The advertiser's fraction of all the domain's stored ads."""
     first_shown: datetime | None = None
     last_shown: datetime | None = None
     established_since: datetime | None = None
-    """When the domain's first established payer began."""
+    """When the domain's first established advertiser began."""
     early_share: float = 0
-    """Of the ads that began over half a year before its last one. Read only if it `may_be_main`."""
+    """Its fraction of the ads begun over half a year before its last. Set only if `may_be_main`."""
     tracked_since: datetime | None = None
     """When the domain's first check was requested."""
     came_later: bool = False
-    """Whether that check did not find it. The archive lists ads late, so it may be older."""
+    """Whether the first check missed the advertiser. It may be older, as ads are listed late."""
 
     @property
     def paid_for(self) -> timedelta:
@@ -89,19 +93,22 @@ class Record:
 
     @property
     def is_established(self) -> bool:
-        """Whether it has paid long enough for its name and its share to mean something."""
+        """Whether it has advertised long enough for its name and `share` to be trusted."""
         return self.paid_for >= ESTABLISHED
 
     @property
     def follows_established(self) -> bool:
-        """Whether it came after an established payer."""
+        """Whether it began over a week after an established advertiser, or may have done so."""
         if self.established_since is None:
             return False
         return self.first_shown is None or self.first_shown > self.established_since + TOGETHER
 
     @property
     def is_newcomer(self) -> bool:
-        """Whether it came after an established payer or our first check, under a year ago."""
+        """Whether it began after an established advertiser or our first check.
+
+        It stops being a newcomer once its ads span about a year.
+        """
         first, tracked = self.first_shown, self.tracked_since
         follows_first_check = first is not None and tracked is not None and first > tracked
         return (self.follows_established or follows_first_check) and self.paid_for < YEAR
@@ -118,12 +125,12 @@ class Record:
 
     @property
     def may_be_main(self) -> bool:
-        """Whether it is the own account, unless it has only lately flooded the domain with ads."""
+        """Whether it qualifies for `MAIN_PAYER`, unless its majority is a recent flood of ads."""
         return self.likeness is Likeness.BEGINS and self.has_most_ads and self.paid_for >= YEAR
 
     @property
     def proof(self) -> Evidence | None:
-        """What shows that it is the own account, if anything does."""
+        """The basis for treating it as the domain's own account, or None if there is none."""
         has_history = self.share and self.is_established and not self.is_newcomer
         if self.likeness is Likeness.SAME and has_history:
             return Evidence.NAME
@@ -138,61 +145,63 @@ class Account:
     said: Said | None = None
     """The viewer's or their team's verdict, or else an operator's."""
     is_flagged: bool = False
-    """Whether another user says that it is somebody else. Only for review."""
+    """Whether another user marked it as "somebody else". This never changes the verdict."""
 
     @property
     def verdict(self) -> Verdict | None:
-        """Whose account it is; None if it is not reviewed."""
+        """The verdict that applies for the viewer; None means "not reviewed"."""
         return whose(self.said.verdict if self.said else None, is_proven=bool(self.record.proof))
 
     @property
     def evidence(self) -> Evidence | None:
-        """What the verdict rests on."""
+        """The basis of the verdict, if there is one."""
         return Evidence.PERSON if self.said else self.record.proof
 
     @property
     def is_for_review(self) -> bool:
-        """Whether the viewer should look at it: nothing decides, or a user doubts the evidence."""
+        """Whether it needs review: it has no verdict, or a user disputes the automatic one."""
         return self.said is None and (self.verdict is None or self.is_flagged)
 
 
 class Part(NamedTuple):
-    """An account's ads among all that were shown for a domain on some days."""
+    """An advertiser's number of ads and the domain's total, within one date range."""
 
     ads: int
     all_ads: int
 
 
 def whose(said: Verdict | None, *, is_proven: bool) -> Verdict | None:
-    """Return whose account it is, given the verdict that counts and whether it has a `proof`."""
+    """Return the user's verdict (`said`) if any, else `OWN` if ownership is proven, else None."""
     return said or (Verdict.OWN if is_proven else None)
 
 
 def advertises_for_owner(
     verdict: Verdict | None, record: Record, parts: Sequence[Part] = (), *, at_client: bool = False
 ) -> bool:
-    """Return whether an account's ads and offers are shown as the domain's, given its parts then.
+    """Return whether to present an advertiser's ads and offers as those of the domain's owner.
 
-    Companies hand their ads from one agency to the next, and nobody reviews a rival's accounts. At
-    a client, a newcomer may be an impostor. Without dated ads at that time, the main payers count.
+    Without a verdict, a large fraction of the ads in any of `parts` is enough, because companies
+    change agencies and nobody reviews a rival's advertisers. With no `parts` (no dated ads at the
+    time), the main advertisers count. On the domain of the user's own client (`at_client`), an
+    unfamiliar advertiser does not count, since it may be an impostor.
     """
     if verdict:
         return verdict is not Verdict.OTHER
     if at_client and record.is_unfamiliar:
         return False
-    is_main = record.share >= _MAIN
+    is_main = record.share >= _MAIN_FRACTION
     if not parts:
         return is_main
-    return any(ads / all_ads >= LARGE and (ads >= _SEVERAL or is_main) for ads, all_ads in parts)
+    return any(ads / all_ads >= LARGE and (ads >= _MIN_ADS or is_main) for ads, all_ads in parts)
 
 
 def speaks_for_owner(verdict: Verdict | None, share: float) -> bool:
-    """Return whether a warning may blame the owner for an advertiser with this share of all ads."""
-    return verdict is not Verdict.OTHER if verdict else share >= _MAIN
+    """Return whether a warning may blame the owner for an advertiser with this fraction of ads."""
+    return verdict is not Verdict.OTHER if verdict else share >= _MAIN_FRACTION
 
 
 def suggest(record: Record, other_domains: int) -> Verdict:
-    """Return the likeliest verdict, given how many other domains the account pays for."""
+    """Return the likeliest verdict, given how many other domains the advertiser has ads for."""
     if record.proof:
         return Verdict.OWN
     if record.is_unfamiliar:

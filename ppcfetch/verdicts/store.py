@@ -1,4 +1,9 @@
-"""What people say about advertisers. Each person has their own verdict, and overwrites no other."""
+"""Store users' verdicts on whether an advertiser is a domain's owner, partner or somebody else.
+
+Each user has their own row per domain and advertiser, and never overwrites another's. An operator's
+verdict is the default for everybody. The team (operators and colleagues) shares its verdicts on the
+domains of team lists. Functions that return SQL take SQL expressions as arguments, never values.
+"""
 
 from collections.abc import Collection, Mapping
 from dataclasses import replace
@@ -20,23 +25,23 @@ Key = tuple[str, str]
 MARKED_OTHER = """
 SELECT domain, advertiser_id, set_by, set_at, by_operator FROM verdicts WHERE verdict = 'other'
 """
-"""The advertisers that anybody has marked as somebody else, and for which domains."""
+"""Selects all "somebody else" verdicts, whoever gave them."""
 OWN_VERDICTS = """
 SELECT domain, advertiser_id, verdict, set_at FROM verdicts
 WHERE set_by = :user ORDER BY domain, advertiser_id
 """
-"""All that a person has said."""
+"""Selects all verdicts that one user has given."""
 
-_IS_OPERATOR = text("SELECT operator FROM users WHERE id = :user")
-_ABOUT = "domain = :domain AND advertiser_id = :advertiser"
-_ADVERTISES = text(f"SELECT true FROM domain_advertisers WHERE {_ABOUT}")
-_REMOVE = text(f"""
-DELETE FROM verdicts WHERE {_ABOUT} AND verdict IS DISTINCT FROM :verdict
+_SELECT_IS_OPERATOR = text("SELECT operator FROM users WHERE id = :user")
+_KEY_SQL = "domain = :domain AND advertiser_id = :advertiser"
+_SELECT_ADVERTISES = text(f"SELECT true FROM domain_advertisers WHERE {_KEY_SQL}")
+_DELETE_DIFFERING_VERDICTS = text(f"""
+DELETE FROM verdicts WHERE {_KEY_SQL} AND verdict IS DISTINCT FROM :verdict
     AND set_by = coalesce(CAST(:user AS bigint), set_by)
 RETURNING set_by, verdict
 """)
-# In the team the latest counts, so saying the same again matters there.
-_SET = text(f"""
+# The team's latest verdict wins, so a member who repeats a verdict renews its time.
+_UPSERT_VERDICT = text(f"""
 INSERT INTO verdicts (domain, advertiser_id, verdict, set_by, set_at, by_operator, by_team)
 VALUES (:domain, :advertiser, :verdict, :user, clock_timestamp(), :operator, {is_in_team(":user")})
 ON CONFLICT (domain, advertiser_id, set_by) DO UPDATE SET
@@ -45,45 +50,45 @@ ON CONFLICT (domain, advertiser_id, set_by) DO UPDATE SET
 WHERE (verdicts.verdict, verdicts.by_operator) <> (excluded.verdict, excluded.by_operator)
     OR excluded.by_team
 """)
-# Before somebody who has left the team changes a verdict, the team gets a copy, whose author is 0.
-_LEAVE_TO_TEAM = text(f"""
+# Before a former team member changes a verdict, the team keeps a copy under the author ID 0.
+_COPY_VERDICT_TO_TEAM = text(f"""
 INSERT INTO verdicts (domain, advertiser_id, verdict, set_by, set_at, by_team)
 SELECT domain, advertiser_id, verdict, 0, set_at, true FROM verdicts
-WHERE {_ABOUT} AND set_by = :user AND by_team AND NOT {is_in_team(":user")}
+WHERE {_KEY_SQL} AND set_by = :user AND by_team AND NOT {is_in_team(":user")}
     AND {is_team_domain("verdicts.domain")}
     AND (verdict IS DISTINCT FROM :verdict OR by_operator)
 ON CONFLICT (domain, advertiser_id, set_by) DO UPDATE SET
     verdict = excluded.verdict, set_at = excluded.set_at
 WHERE verdicts.set_at < excluded.set_at
 """)
-_UNMARK = text("""
+_DELETE_OTHER_VERDICTS = text("""
 DELETE FROM verdicts WHERE advertiser_id = :advertiser AND verdict = 'other'
 RETURNING domain, set_by
 """)
-_JOIN_TEAM = text("UPDATE verdicts SET by_team = true WHERE set_by = :user AND NOT by_team")
+_SHARE_WITH_TEAM = text("UPDATE verdicts SET by_team = true WHERE set_by = :user AND NOT by_team")
 
 
-def _speaks_for(person: str) -> str:
-    """Return the condition that a verdict is a person's own, or their team's on a team's domain."""
+def _user_or_team_sql(user: str) -> str:
+    """Return SQL that tests whether a verdict is the user's, or their team's on a team domain."""
     return f"""(
-        set_by = {person}
-        OR by_team AND {is_in_team(person)} AND {is_team_domain("verdicts.domain")}
+        set_by = {user}
+        OR by_team AND {is_in_team(user)} AND {is_team_domain("verdicts.domain")}
     )"""
 
 
-_OWN = text(f"""
+_SELECT_USER_VERDICTS = text(f"""
 SELECT DISTINCT ON (advertiser_id) * FROM verdicts
-WHERE domain = :domain AND {_speaks_for(":user")} ORDER BY advertiser_id, set_at DESC
+WHERE domain = :domain AND {_user_or_team_sql(":user")} ORDER BY advertiser_id, set_at DESC
 """)
 
 
 def seen_verdicts(condition: str) -> str:
-    """Return a query of the verdicts that count for `:viewer`.
+    """Return SQL that selects the verdict that applies for `:viewer`, per domain and advertiser.
 
-    That is the latest of their own and their team's, else an operator's. A null viewer is a
-    visitor. `is_trusted` is always true.
+    That is the latest from the viewer or their team, else an operator's. A null viewer is an
+    anonymous visitor. The column `is_trusted` is always true.
     """
-    is_theirs = _speaks_for("CAST(:viewer AS bigint)")
+    is_theirs = _user_or_team_sql("CAST(:viewer AS bigint)")
     return f"""
     SELECT DISTINCT ON (domain, advertiser_id) domain, advertiser_id, verdict, set_by, set_at,
         by_operator, true AS is_trusted
@@ -92,13 +97,13 @@ def seen_verdicts(condition: str) -> str:
     """
 
 
-_OF_DOMAINS = seen_verdicts("domain = ANY(CAST(:domains AS text[]))")
-_SAID = planned_once(_OF_DOMAINS)
-_GIVEN = planned_once(f"""
-SELECT domain, advertiser_id, verdict FROM ({_OF_DOMAINS}) seen
+_DOMAIN_VERDICTS_SQL = seen_verdicts("domain = ANY(CAST(:domains AS text[]))")
+_SELECT_VERDICTS = planned_once(_DOMAIN_VERDICTS_SQL)
+_SELECT_VERDICT_VALUES = planned_once(f"""
+SELECT domain, advertiser_id, verdict FROM ({_DOMAIN_VERDICTS_SQL}) seen
 """)
-_VERDICTS = {verdict.value: verdict for verdict in Verdict}
-_FLAGGED = planned_once("""
+_VERDICT_BY_VALUE = {verdict.value: verdict for verdict in Verdict}
+_SELECT_FLAGGED = planned_once("""
 SELECT DISTINCT domain, advertiser_id FROM verdicts
 WHERE domain = ANY(CAST(:domains AS text[])) AND verdict = 'other' AND set_by <> :viewer
 """)
@@ -107,10 +112,10 @@ WHERE domain = ANY(CAST(:domains AS text[])) AND verdict = 'other' AND set_by <>
 def read_said(
     connection: Connection, domains: Collection[str], viewer: int | None
 ) -> Mapping[Key, Said]:
-    """Return the verdicts that count for a person on the advertisers of some domains."""
-    rows = connection.execute(_SAID, {"domains": list(domains), "viewer": viewer}).all()
+    """Return the user verdicts that apply for the viewer on these domains, with author and time."""
+    rows = connection.execute(_SELECT_VERDICTS, {"domains": list(domains), "viewer": viewer}).all()
     return {
-        (domain, advertiser): Said(_VERDICTS[verdict], set_by, set_at, by_operator)
+        (domain, advertiser): Said(_VERDICT_BY_VALUE[verdict], set_by, set_at, by_operator)
         for domain, advertiser, verdict, set_by, set_at, by_operator, _is_trusted in rows
     }
 
@@ -118,59 +123,63 @@ def read_said(
 def read_given_verdicts(
     connection: Connection, keys: Collection[Key], viewer: int | None
 ) -> dict[Key, Verdict | None]:
-    """Return the verdicts that count for a person on these advertisers, where there is one."""
-    wanted = set(keys)
-    values = {"domains": list({domain for domain, _advertiser in wanted}), "viewer": viewer}
-    rows = connection.execute(_GIVEN, values).all() if wanted else ()
-    return {(one, payer): _VERDICTS[said] for one, payer, said in rows if (one, payer) in wanted}
+    """Return the user verdicts that apply for the viewer, omitting keys that have none."""
+    requested = set(keys)
+    parameters = {"domains": list({domain for domain, _advertiser in requested}), "viewer": viewer}
+    rows = connection.execute(_SELECT_VERDICT_VALUES, parameters).all() if requested else ()
+    return {
+        (domain, advertiser): _VERDICT_BY_VALUE[verdict]
+        for domain, advertiser, verdict in rows
+        if (domain, advertiser) in requested
+    }
 
 
 def read_flagged(connection: Connection, domains: Collection[str], viewer: int) -> frozenset[Key]:
-    """Return the advertisers of some domains that other people have marked as somebody else."""
-    rows = connection.execute(_FLAGGED, {"domains": list(domains), "viewer": viewer})
+    """Return the domains' advertisers that other users have marked as "somebody else"."""
+    rows = connection.execute(_SELECT_FLAGGED, {"domains": list(domains), "viewer": viewer})
     return frozenset((domain, advertiser) for domain, advertiser in rows.all())
 
 
 def own_verdicts(
     connection: Connection, domain: DomainName, user_id: int
 ) -> Mapping[str, tuple[Verdict, datetime]]:
-    """Return what a person or their team has said about the advertisers of a domain, and when."""
-    rows = connection.execute(_OWN, {"domain": domain.name, "user": user_id})
+    """Return the latest (verdict, time) from the user or their team, by advertiser ID."""
+    rows = connection.execute(_SELECT_USER_VERDICTS, {"domain": domain.name, "user": user_id})
     return {row.advertiser_id: (Verdict(row.verdict), row.set_at) for row in rows}
 
 
 def own_verdict_sql(domain: str, advertiser: str, person: str) -> str:
-    """Return SQL for what a person or their team has last said about one advertiser, or null."""
+    """Return SQL for the latest verdict on an advertiser from a user or their team, or null."""
     return f"""(
         SELECT verdict FROM verdicts
         WHERE (verdicts.domain, verdicts.advertiser_id) = ({domain}, {advertiser})
-            AND {_speaks_for(person)}
+            AND {_user_or_team_sql(person)}
         ORDER BY set_at DESC LIMIT 1
     )"""
 
 
 def has_verdict_sql(domain: str, advertiser: str, person: str) -> str:
-    """Return the condition that a verdict on an advertiser counts for a person."""
+    """Return SQL that tests whether any verdict on an advertiser applies for a user."""
     return f"""EXISTS (
         SELECT FROM verdicts
         WHERE (verdicts.domain, verdicts.advertiser_id) = ({domain}, {advertiser})
-            AND (by_operator OR {_speaks_for(person)})
+            AND (by_operator OR {_user_or_team_sql(person)})
     )"""
 
 
 def change_own_verdicts(
     connection: Connection, domain: DomainName, said: Mapping[str, Verdict | None], user_id: int
 ) -> None:
-    """Store verdicts on advertisers, who need no ads to the domain; None removes one."""
-    before = {key: one[0] for key, one in own_verdicts(connection, domain, user_id).items()}
+    """Store a user's verdicts by advertiser ID; None removes one. Advertisers need no ads."""
+    current = {key: dated[0] for key, dated in own_verdicts(connection, domain, user_id).items()}
     for advertiser_id, verdict in sorted(said.items()):
-        if verdict is not before.get(advertiser_id):
-            _store(connection, domain, advertiser_id, verdict=verdict, user_id=user_id)
+        if verdict is not current.get(advertiser_id):
+            _write_verdict(connection, domain, advertiser_id, verdict=verdict, user_id=user_id)
 
 
 def remove_marks(connection: Connection, advertiser_id: str, action: OperatorAction) -> int:
-    """Do what `unmark_advertiser` does inside a transaction; none to remove is no error."""
-    removed = connection.execute(_UNMARK, {"advertiser": advertiser_id}).all()
+    """Delete and audit all "somebody else" verdicts on an advertiser. Return how many, maybe 0."""
+    removed = connection.execute(_DELETE_OTHER_VERDICTS, {"advertiser": advertiser_id}).all()
     for row in removed:
         note_removed_mark(connection, action, (row.domain, advertiser_id), row.set_by)
     return len(removed)
@@ -179,25 +188,25 @@ def remove_marks(connection: Connection, advertiser_id: str, action: OperatorAct
 def note_removed_mark(
     connection: Connection, action: OperatorAction, key: Key, set_by: int
 ) -> None:
-    """Write to the audit log that an operator removed a user's "somebody else"."""
-    domain, marked = key
-    what = f"{marked}: other, set by user {set_by}"
-    done = replace(action, reason="; ".join(filter(None, (what, action.reason))))
-    note(connection, done, verdicts_target(DomainName(domain)))
+    """Write to the audit log that an operator removed a user's "somebody else" verdict."""
+    domain, advertiser_id = key
+    detail = f"{advertiser_id}: other, set by user {set_by}"
+    entry = replace(action, reason="; ".join(filter(None, (detail, action.reason))))
+    note(connection, entry, verdicts_target(DomainName(domain)))
 
 
 def count_for_team(connection: Connection, user_id: int) -> None:
-    """Let the verdicts that a person has given so far count for the team, which they are in."""
-    connection.execute(_JOIN_TEAM, {"user": user_id})
+    """Share a team member's existing verdicts with the team."""
+    connection.execute(_SHARE_WITH_TEAM, {"user": user_id})
 
 
 def verdicts_target(domain: DomainName) -> str:
-    """Name the verdicts of a domain as the target of an audited action."""
+    """Return the audit log's target name for a domain's verdicts."""
     return f"verdicts {domain.name}"
 
 
 def version_of(domain: str) -> str:
-    """Return SQL for a text that changes with the verdicts that a visitor sees on a domain."""
+    """Return SQL for a string that changes with the verdicts that anonymous visitors see."""
     return f"""(
         SELECT concat(count(*), ' ', sum(extract(epoch FROM set_at)))
         FROM verdicts WHERE verdicts.domain = {domain} AND by_operator
@@ -205,40 +214,40 @@ def version_of(domain: str) -> str:
 
 
 class PostgresVerdicts:
-    """Changes of verdicts. Each is audited."""
+    """Writes verdicts, in one transaction per call, and records each change in the audit log."""
 
     def __init__(self, engine: Engine) -> None:
         self._engine = engine
 
     def set(self, domain: DomainName, advertiser_id: str, verdict: Verdict, user_id: int) -> None:
-        """Store what a person says, in place of what they said before. Raises: NotFound."""
+        """Store or replace a user's verdict on one of a domain's advertisers. Raises: NotFound."""
         self.set_all([(domain, advertiser_id)], verdict, user_id)
 
     def remove(self, domain: DomainName, advertiser_id: str, user_id: int | None = None) -> None:
-        """Forget what a person said. Without a person, forget what anybody said."""
+        """Delete a user's verdict on an advertiser, or everybody's if `user_id` is None."""
         with translated(), self._engine.begin() as connection:
-            _store(connection, domain, advertiser_id, verdict=None, user_id=user_id)
+            _write_verdict(connection, domain, advertiser_id, verdict=None, user_id=user_id)
 
     def change(
         self, domain: DomainName, advertiser_id: str, verdict: Verdict | None, user_id: int
     ) -> None:
-        """Store a verdict on an advertiser, which needs no ads to the domain; None removes it."""
+        """Like `set`, but the advertiser needs no ads for the domain, and None deletes."""
         with translated(), self._engine.begin() as connection:
-            _store(connection, domain, advertiser_id, verdict=verdict, user_id=user_id)
+            _write_verdict(connection, domain, advertiser_id, verdict=verdict, user_id=user_id)
 
     def set_all(
         self, advertisers: Collection[tuple[DomainName, str]], verdict: Verdict, user_id: int
     ) -> None:
-        """Store one verdict on advertisers of domains, all or none. Raises: NotFound."""
+        """Store a verdict for all (domain, advertiser ID) pairs atomically. Raises: NotFound."""
         with translated(), self._engine.begin() as connection:
-            for domain, advertiser_id in sorted(advertisers, key=lambda one: (one[0].name, one[1])):
-                about = {"domain": domain.name, "advertiser": advertiser_id}
-                if not connection.scalar(_ADVERTISES, about):
+            for domain, advertiser_id in sorted(advertisers, key=lambda key: (key[0].name, key[1])):
+                parameters = {"domain": domain.name, "advertiser": advertiser_id}
+                if not connection.scalar(_SELECT_ADVERTISES, parameters):
                     raise NotFound(f"{advertiser_id} has no ads for {domain} here")
-                _store(connection, domain, advertiser_id, verdict=verdict, user_id=user_id)
+                _write_verdict(connection, domain, advertiser_id, verdict=verdict, user_id=user_id)
 
 
-def _store(
+def _write_verdict(
     connection: Connection,
     domain: DomainName,
     advertiser_id: str,
@@ -246,21 +255,21 @@ def _store(
     verdict: Verdict | None,
     user_id: int | None,
 ) -> None:
-    values = {
+    parameters = {
         "domain": domain.name,
         "advertiser": advertiser_id,
         "verdict": verdict and verdict.value,
         "user": user_id,
-        "operator": bool(connection.scalar(_IS_OPERATOR, {"user": user_id})),
+        "operator": bool(connection.scalar(_SELECT_IS_OPERATOR, {"user": user_id})),
     }
-    connection.execute(_LEAVE_TO_TEAM, values)
+    connection.execute(_COPY_VERDICT_TO_TEAM, parameters)
     changes = [
         (Action.REMOVE_VERDICT, f"{row.verdict}, set by user {row.set_by}")
-        for row in connection.execute(_REMOVE, values)
+        for row in connection.execute(_DELETE_DIFFERING_VERDICTS, parameters)
     ]
-    if verdict and connection.execute(_SET, values).rowcount:
+    if verdict and connection.execute(_UPSERT_VERDICT, parameters).rowcount:
         changes.append((Action.SET_VERDICT, verdict.value))
-    who = "a program" if user_id is None else f"user {user_id}"
-    for action, what in changes:
-        done = OperatorAction(who, action, f"{advertiser_id}: {what}")
-        note(connection, done, verdicts_target(domain))
+    actor = "a program" if user_id is None else f"user {user_id}"
+    for action, detail in changes:
+        entry = OperatorAction(actor, action, f"{advertiser_id}: {detail}")
+        note(connection, entry, verdicts_target(domain))

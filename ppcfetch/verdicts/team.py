@@ -1,8 +1,11 @@
-"""The team of a site: its operators and colleagues. Arguments are SQL, never a value."""
+"""SQL conditions about the team: the site's operators and colleagues, who share domain lists.
+
+Arguments are SQL expressions such as `:user`, never values.
+"""
 
 
 def is_in_team(person: str) -> str:
-    """Return the condition that a person is an operator or a colleague."""
+    """Return the condition that a user is an operator or a colleague."""
     return f"""EXISTS (
         SELECT FROM users member
         WHERE member.id = {person} AND (member.operator OR member.colleague)

@@ -1,4 +1,4 @@
-"""What people read about whose account an advertiser is, wherever they read it."""
+"""User-facing labels and reasons for verdicts, which say how an advertiser relates to a domain."""
 
 from collections.abc import Iterator, Mapping
 
@@ -12,7 +12,7 @@ VERDICTS: Mapping[Verdict | None, str] = {
     Verdict.OTHER: _("Somebody else"),
     None: _("Not reviewed"),
 }
-_NAMES = {
+_LIKENESS_LABELS = {
     Likeness.SAME: _("name matches the domain"),
     Likeness.BEGINS: _("name begins like the domain"),
     Likeness.SIMILAR: _("name resembles the domain"),
@@ -20,24 +20,24 @@ _NAMES = {
 
 
 def facts_of(record: Record) -> Iterator[str]:
-    """Yield what a verdict or a suggestion rests on, as parts of a sentence."""
+    """Yield the reasons for a verdict or suggestion, such as "name matches the domain"."""
     if record.likeness:
-        yield _NAMES[record.likeness]
+        yield _LIKENESS_LABELS[record.likeness]
     if record.is_newcomer and record.follows_established:
         yield _("began after an established advertiser")
     elif record.is_newcomer:
         yield _("began after the first check")
     if not record.share:
         return
-    share = _share(record.share)
+    percent = _format_percent(record.share)
     if not (record.first_shown and record.last_shown):
-        yield _("ran {} of the ads").format(share)
+        yield _("ran {} of the ads").format(percent)
     elif record.paid_for < TOGETHER:
-        yield _("ran {} of the ads, in less than a week").format(share)
+        yield _("ran {} of the ads, in less than a week").format(percent)
     else:
-        yield _("ran {} of the ads, for about {}").format(share, duration(record.paid_for))
+        yield _("ran {} of the ads, for about {}").format(percent, duration(record.paid_for))
 
 
-def _share(share: float) -> str:
-    percent = int(share * 100)
+def _format_percent(fraction: float) -> str:
+    percent = int(fraction * 100)
     return f"{percent}%" if percent else _("under {}").format("1%")

@@ -1,1 +1,1 @@
-"""Pages about one ad, one advertiser or one check. Start at `ad`."""
+"""Load the data for the site's pages about one ad, advertiser or check. Start at `ad`."""

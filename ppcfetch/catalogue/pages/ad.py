@@ -1,4 +1,9 @@
-"""An ad's page: what it says, where it leads, and which other ads its advertiser has there."""
+"""Load the data for an ad's page: its text, earlier versions, details and related ads.
+
+An ad is stored once for each domain or advertiser whose check (an update from Google's ad archive,
+`fetch` in code) found it. Its details, such as impressions, come from its own page in the archive,
+which a job downloads on request.
+"""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -17,13 +22,15 @@ from ppcfetch.catalogue.words import public_error
 from ppcfetch.infrastructure.database.reading import planned_once
 
 LOOKED_AT = 60
-"""Newest ads of the advertiser among which equal and other ones are looked for."""
+"""This many of the advertiser's newest ads are searched for duplicates and related ads."""
 
-_EXTRAS = ("display_url", "business", "call_to_action")
+_EXTRA_FIELDS = ("display_url", "business", "call_to_action")
 
-_CHECKS = planned_once("SELECT id, finished_at FROM fetches WHERE id = ANY(CAST(:ids AS bigint[]))")
+_SELECT_CHECK_TIMES = planned_once(
+    "SELECT id, finished_at FROM fetches WHERE id = ANY(CAST(:ids AS bigint[]))"
+)
 
-_CONTENT = planned_once("""
+_SELECT_CONTENT = planned_once("""
 SELECT earlier, asked_at, priority, to_transcribe AND picture IS NOT NULL AS lacks_words
 FROM ad_content
 WHERE domain = :domain AND advertiser_id = :advertiser AND creative_id = :creative
@@ -35,9 +42,10 @@ WHERE kind = 'details' AND (state = 'dead' OR checkpoint ? 'failure') AND subjec
     AND finished_at > now() - interval '1 hour'
 ORDER BY finished_at DESC LIMIT 1
 """
-"""Why the details of an ad could not be read within the last hour. Meanwhile nobody asks again."""
+"""Selects the error of a details download that failed in the last hour, which blocks a retry."""
 
-_DETAILS = text(f"""
+# Always one row: the stored details, if any, and the status of their download.
+_SELECT_DETAILS = text(f"""
 SELECT stored.details, EXISTS (
     SELECT FROM jobs
     WHERE kind = 'details' AND subject = :creative AND state IN ('queued', 'running')
@@ -51,12 +59,12 @@ LEFT JOIN ad_details stored ON advertiser_id = :advertiser AND creative_id = :cr
 
 @dataclass(frozen=True, slots=True)
 class EarlierWords:
-    """What an ad said before."""
+    """A previous version of an ad's text."""
 
     headline: str | None
     description: str | None
     until: datetime
-    """When we noticed that it says something else."""
+    """When we noticed that the text had changed."""
     landing_url: str | None = None
     extras: str = ""
     """Its display URL, business, button and sitelinks."""
@@ -64,77 +72,84 @@ class EarlierWords:
 
 @dataclass(frozen=True, slots=True)
 class AdPage:
-    """What is stored about an ad."""
+    """The data for an ad's page."""
 
     sightings: Sequence[StoredAd]
     """The ad, once for each domain that the archive lists it under."""
     newest: StoredAd
-    """Its latest sighting, which may be by a check of its advertiser."""
+    """The most recently checked record of the ad, which may be stored under its advertiser."""
     checks: Mapping[int, datetime]
-    """When the fetches of the sightings ended, as far as they are still stored."""
+    """When the checks that first and last found the ad ended, by ID. Deleted checks are missing."""
     earlier: Sequence[EarlierWords]
     """Oldest first."""
     same: SameAds
-    """The ad with others of its advertiser that say the same."""
+    """This ad, grouped with the advertiser's other ads that have the same content."""
     looked_at: int
-    """The advertiser's newest ads among which those were looked for."""
+    """How many of the advertiser's newest ads were searched for `same` and `others`."""
     others: Sequence[SameAds]
     """Other ads of its advertiser for the same domain, the most recently shown first."""
     details: AdDetails | None
-    """What the archive's own page says; None if nobody has asked for it."""
+    """None until the details have been requested and downloaded."""
     is_being_read: bool
-    """Whether that page is being read."""
+    """Whether a download of the details is queued or running."""
     old_details_at: datetime | None = None
-    """When the details were read, if that is long enough ago to ask again."""
+    """When the details were downloaded, if they are old enough to be requested again."""
     lacks_words: bool = False
-    """Whether its picture waits for a transcriber that is running."""
+    """Whether the ad's picture waits for OCR, and an OCR process is running."""
     awaits_content: bool = False
-    """Whether its preview or the words in its picture are read next, because it was opened."""
+    """Whether the download or OCR of its content is next in line, because somebody opened the
+    ad."""
     advertiser: Advertiser | None = None
     details_failure: str = ""
     """Why the details could not be read within the last hour."""
 
 
 def read_ad(connection: Connection, advertiser_id: str, creative_id: str) -> AdPage:
-    """Return an ad. Raises: NotFound."""
-    sightings = one_ad(connection, advertiser_id, creative_id)
-    newest = max(sightings, key=lambda stored: stored.last_fetch_id)
-    ids = {one for found in sightings for one in (found.first_fetch_id, found.last_fetch_id)}
+    """Load everything that an ad's page shows. Raises: NotFound."""
+    records = one_ad(connection, advertiser_id, creative_id)
+    newest = max(records, key=lambda record: record.last_fetch_id)
+    fetch_ids = {
+        fetch_id for record in records for fetch_id in (record.first_fetch_id, record.last_fetch_id)
+    }
     key = {"advertiser": advertiser_id, "creative": creative_id, "domain": newest.domain.name}
-    stored = connection.execute(_DETAILS, key).one()
-    said = connection.execute(_CONTENT, key).one_or_none()
-    lacks_words = bool(said and said.lacks_words and read_transcriber(connection))
+    details_row = connection.execute(_SELECT_DETAILS, key).one()
+    content = connection.execute(_SELECT_CONTENT, key).one_or_none()
+    lacks_words = bool(content and content.lacks_words and read_transcriber(connection))
     query = AdQuery(newest.domain, advertiser_id=advertiser_id)
-    beside = newest_ads(connection, query, LOOKED_AT)
+    recent_ads = newest_ads(connection, query, LOOKED_AT)
     same, *others = fold_ads(
-        [newest, *(one for one in beside if one.ad.creative_id != creative_id)]
+        [newest, *(other for other in recent_ads if other.ad.creative_id != creative_id)]
     )
     return AdPage(
-        sightings=[one for one in sightings if not one.domain.advertiser_id],
+        sightings=[record for record in records if not record.domain.advertiser_id],
         newest=newest,
         checks={
             row.id: row.finished_at
-            for row in connection.execute(_CHECKS, {"ids": list(ids)})
+            for row in connection.execute(_SELECT_CHECK_TIMES, {"ids": list(fetch_ids)})
             if row.finished_at
         },
         earlier=[
             EarlierWords(
-                one["headline"],
-                one["description"],
-                datetime.fromisoformat(one["until"]),
-                one.get("landing_url"),
-                " · ".join(filter(None, [*map(one.get, _EXTRAS), *one.get("sitelinks", ())])),
+                version["headline"],
+                version["description"],
+                datetime.fromisoformat(version["until"]),
+                version.get("landing_url"),
+                " · ".join(
+                    filter(None, [*map(version.get, _EXTRA_FIELDS), *version.get("sitelinks", ())])
+                ),
             )
-            for one in (said.earlier if said else ())
+            for version in (content.earlier if content else ())
         ],
         same=same,
-        looked_at=len(beside),
+        looked_at=len(recent_ads),
         others=others,
-        details=None if stored.details is None else AdDetails.from_json(stored.details),
-        is_being_read=stored.is_active,
-        old_details_at=stored.old_at,
-        details_failure=public_error(stored.failure).rstrip("."),
+        details=None if details_row.details is None else AdDetails.from_json(details_row.details),
+        is_being_read=details_row.is_active,
+        old_details_at=details_row.old_at,
+        details_failure=public_error(details_row.failure).rstrip("."),
         lacks_words=lacks_words,
-        awaits_content=bool(said and (said.asked_at or (lacks_words and said.priority == 0))),
+        awaits_content=bool(
+            content and (content.asked_at or (lacks_words and content.priority == 0))
+        ),
         advertiser=read_profiles(connection, [advertiser_id]).get(advertiser_id),
     )

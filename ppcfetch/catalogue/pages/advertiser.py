@@ -1,4 +1,8 @@
-"""An advertiser's page: every domain that it pays for, and what its ads say there."""
+"""Load the data for an advertiser's page: the domains that it advertises, and sample ads.
+
+`Catalogue.advertiser` calls this. An ad is active if it was shown in the 30 days before its
+domain's last check (an update from Google's ad archive). A wording is a text that ads share.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -21,14 +25,15 @@ from ppcfetch.errors import NotFound
 from ppcfetch.text.folding import fold
 
 DOMAINS = 50
-"""Domains that are listed."""
+"""At most this many domains are listed."""
 ADS_LOOKED_AT = 100
-"""Ads of each domain among which the most frequent wording is looked for."""
+"""This many ads per domain are sampled to find the most frequent wording and the countries."""
 DOMAINS_WITH_NEWEST, NEWEST = 4, 60
 """From how many domains the newest ads are shown, and how many are read altogether."""
 NAMESAKES = 10
 
-_ADVERTISER = text(f"""
+# One row: the advertiser's name, and its totals over all domains.
+_SELECT_ADVERTISER = text(f"""
 SELECT of_all.advertiser_id, of_all.name, CAST(coalesce(sum(held.ads), 0) AS bigint) AS ads,
     count(held.domain) AS domains,
     count(held.domain) FILTER (
@@ -45,8 +50,9 @@ WHERE of_all.advertiser_id = :advertiser
 GROUP BY of_all.advertiser_id
 """)  # noqa: S608 -- our own names
 
-# For each domain one ad with the most frequent wording among the newest ones there.
-_DOMAINS = text(f"""
+# One row for each of the advertiser's largest domains: its counts and dates there (`paid`), the
+# countries of the sampled ads (`places`), and one ad with their most frequent wording (`kept`).
+_SELECT_PAID_DOMAINS = text(f"""
 WITH paid AS MATERIALIZED (
     SELECT domain, ads, first_shown, last_shown FROM domain_advertisers
     WHERE advertiser_id = :advertiser AND {is_domain_sql("domain")}
@@ -89,7 +95,7 @@ LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
 
 @dataclass(frozen=True, slots=True)
 class PaidDomain:
-    """One of the domains that an advertiser pays for."""
+    """A domain that the advertiser pays to advertise, with a summary of its ads there."""
 
     domain: DomainName
     ads: int
@@ -97,20 +103,20 @@ class PaidDomain:
     first_shown: datetime | None
     last_shown: datetime | None
     usual: StoredAd | None
-    """An ad with the most frequent wording; None if no words were read."""
+    """An ad with the most frequent wording; None if no ad text is known."""
     countries: Sequence[str]
     """Where its ads were shown, as far as is known."""
     has_its_name: bool
-    """Whether the advertiser is called like the domain."""
+    """Whether the advertiser's name matches the domain, like "Oak Ltd" and oak.example."""
     may_be_earlier: bool
     """Whether some of its ads have no first date, so that they may be older than `first_shown`."""
     running: int | None = None
-    """Its running ads at the domain's last count; None if that has not stored them."""
+    """The advertiser's running ads at the domain's last count; None if they were not recorded."""
 
 
 @dataclass(frozen=True, slots=True)
 class AdvertiserPage:
-    """What is stored about an advertiser."""
+    """The data for an advertiser's page."""
 
     advertiser_id: str
     name: str | None
@@ -118,42 +124,45 @@ class AdvertiserPage:
     ads: int
     domain_count: int
     active_domains: int
-    """Domains with ads that were active at their last check."""
+    """The number of domains on which it has active ads."""
     domains: Sequence[PaidDomain]
-    """Those with the most ads; the most active first."""
+    """The domains on which it has the most ads, sorted by active ads in descending order."""
     newest: Sequence[StoredAd]
     namesakes: Sequence[AdvertiserHit]
-    """Other accounts with the same name."""
+    """Other advertisers with the same name."""
 
 
 def read_advertiser(connection: Connection, advertiser_id: str) -> AdvertiserPage:
     """Return an advertiser with the domains that have most of its ads. Raises: NotFound."""
-    values = {"advertiser": advertiser_id, "count": DOMAINS, "looked_at": ADS_LOOKED_AT}
-    row = connection.execute(_ADVERTISER, values).one_or_none()
-    if row is None:
+    parameters = {"advertiser": advertiser_id, "count": DOMAINS, "looked_at": ADS_LOOKED_AT}
+    advertiser = connection.execute(_SELECT_ADVERTISER, parameters).one_or_none()
+    if advertiser is None:
         raise NotFound(f"there is no advertiser {advertiser_id} here")
-    rows = connection.execute(_DOMAINS, values).all()
+    rows = connection.execute(_SELECT_PAID_DOMAINS, parameters).all()
     figures = figures_of_all(
-        connection, [DomainName(one.paid_domain) for one in rows], advertiser_id
+        connection, [DomainName(row.paid_domain) for row in rows], advertiser_id
     )
     domains = sorted(
-        (_paid(one, figures[DomainName(one.paid_domain)], row.name) for one in rows),
-        key=lambda paid: (-paid.figures.active, -paid.ads, paid.domain.name),
+        (
+            _build_paid_domain(row, figures[DomainName(row.paid_domain)], advertiser.name)
+            for row in rows
+        ),
+        key=lambda entry: (-entry.figures.active, -entry.ads, entry.domain.name),
     )
     return AdvertiserPage(
-        advertiser_id=row.advertiser_id,
-        name=row.name,
-        now=row.now,
-        ads=row.ads,
-        domain_count=row.domains,
-        active_domains=row.active_domains,
+        advertiser_id=advertiser.advertiser_id,
+        name=advertiser.name,
+        now=advertiser.now,
+        ads=advertiser.ads,
+        domain_count=advertiser.domains,
+        active_domains=advertiser.active_domains,
         domains=domains,
-        newest=_newest(connection, domains, advertiser_id),
-        namesakes=_namesakes(connection, row),
+        newest=_read_newest_ads(connection, domains, advertiser_id),
+        namesakes=_find_namesakes(connection, advertiser),
     )
 
 
-def _paid(row: Row[Any], figures: Figures, name: str | None) -> PaidDomain:
+def _build_paid_domain(row: Row[Any], figures: Figures, advertiser_name: str | None) -> PaidDomain:
     domain = DomainName(row.paid_domain)
     return PaidDomain(
         domain=domain,
@@ -163,39 +172,39 @@ def _paid(row: Row[Any], figures: Figures, name: str | None) -> PaidDomain:
         last_shown=row.until,
         usual=None if row.creative_id is None else stored_ad(row),
         countries=row.places or (),
-        has_its_name=has_name_of(name, domain),
+        has_its_name=has_name_of(advertiser_name, domain),
         may_be_earlier=row.undated,
         running=row.running_ads,
     )
 
 
-def _newest(
+def _read_newest_ads(
     connection: Connection, domains: Sequence[PaidDomain], advertiser_id: str
 ) -> Sequence[StoredAd]:
-    """Return the newest ads on the domains where most ads are new, the newest first.
+    """Return the latest ads from the domains with the most new ads, newest first.
 
-    Those that cannot be seen yet are left out if others can.
+    Ads with neither picture nor text are omitted, unless there are no others.
     """
     busiest = sorted(
-        domains, key=lambda paid: (paid.figures.new, paid.figures.active), reverse=True
+        domains, key=lambda entry: (entry.figures.new, entry.figures.active), reverse=True
     )[:DOMAINS_WITH_NEWEST]
-    found = [
+    ads = [
         stored
-        for paid in busiest
+        for entry in busiest
         for stored in newest_ads(
             connection,
-            AdQuery(paid.domain, None, advertiser_id, AdSort.FIRST_SHOWN),
+            AdQuery(entry.domain, None, advertiser_id, AdSort.FIRST_SHOWN),
             NEWEST // len(busiest),
         )
         if stored.ad.first_shown is not None
     ]
-    visible = [one for one in found if one.content.picture or one.content.wording]
-    return sorted(visible or found, key=attrgetter("ad.first_shown"), reverse=True)
+    visible = [stored for stored in ads if stored.content.picture or stored.content.wording]
+    return sorted(visible or ads, key=attrgetter("ad.first_shown"), reverse=True)
 
 
-def _namesakes(connection: Connection, row: Row[Any]) -> Sequence[AdvertiserHit]:
-    if not row.name:
+def _find_namesakes(connection: Connection, advertiser: Row[Any]) -> Sequence[AdvertiserHit]:
+    if not advertiser.name:
         return ()
-    hits = find_advertisers(connection, row.name, NAMESAKES + 1)
-    same = [hit for hit in hits if fold(hit.name or "") == fold(row.name)]
-    return [hit for hit in same if hit.advertiser_id != row.advertiser_id]
+    hits = find_advertisers(connection, advertiser.name, NAMESAKES + 1)
+    same_name = [hit for hit in hits if fold(hit.name or "") == fold(advertiser.name)]
+    return [hit for hit in same_name if hit.advertiser_id != advertiser.advertiser_id]

@@ -1,4 +1,8 @@
-"""The page of one check: how it went, and the ads that were new or changed in it."""
+"""Load the data for a check's page: its result, and the ads that were new or changed.
+
+A check (`Fetch` in code) is one update of a domain's ads from Google's ad archive. It is compared
+with the previous complete check, meaning the last one that did not stop or fail midway.
+"""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -17,18 +21,21 @@ from ppcfetch.fetching.refresh.fetch import Fetch, FetchState
 from ppcfetch.fetching.refresh.postgres.fetches import fetch_of
 
 LOOKED_AT = 5_000
-"""Of each format, the newest ads among which those of the check are looked for."""
+"""Per ad format, this many of the newest ads are scanned for new or changed ones."""
 MOST = 300
+"""Per ad format, at most this many new ads and this many changed ads are loaded."""
 AHEAD = timedelta(days=1)
-"""The archive's days may begin before ours."""
+"""Ads may be dated this long after the check, because the archive's days may begin before ours."""
 
 # The first complete check of a domain has none before it, so nothing is new in it.
-_BEFORE = text("""
+_SELECT_PREVIOUS_CHECK = text("""
 SELECT id, finished_at FROM complete_checks
 WHERE domain = :domain AND id < :id ORDER BY id DESC LIMIT 1
 """)
 
-_ADS = """
+# One row per ad whose {column} is a check from :first_id to :id, sorted by the date in {shown}.
+# `counted` is the number of such ads of the row's format, before the :count limit.
+_CHECK_ADS_SQL = """
 SELECT kept.*, advertisers.name, {content}
 FROM unnest(CAST(:formats AS smallint[])) AS wanted (format)
 CROSS JOIN LATERAL (
@@ -46,11 +53,15 @@ ORDER BY kept.{shown} DESC, kept.advertiser_id, kept.creative_id
 """
 
 
-_WITH = {"content": CONTENT, "with_content": WITH_CONTENT}
-_NEW = text(_ADS.format(column="first_fetch_id", shown="first_shown", **_WITH))
-_CHANGED = text(_ADS.format(column="changed_fetch_id", shown="last_shown", **_WITH))
+_CONTENT_SQL = {"content": CONTENT, "with_content": WITH_CONTENT}
+_SELECT_NEW = text(
+    _CHECK_ADS_SQL.format(column="first_fetch_id", shown="first_shown", **_CONTENT_SQL)
+)
+_SELECT_CHANGED = text(
+    _CHECK_ADS_SQL.format(column="changed_fetch_id", shown="last_shown", **_CONTENT_SQL)
+)
 
-# One row for each format. It counts what `_NEW` lists, without reading the ads' content.
+# One row for each format. It counts what `_SELECT_NEW` lists, without reading the ads' content.
 _COUNT_NEW = text("""
 SELECT count(*) AS looked_at,
     count(*) FILTER (WHERE first_fetch_id BETWEEN :first_id AND :id) AS new_ads
@@ -77,21 +88,21 @@ class CheckOutcome:
     """End of the last complete check before it; None if there is nothing to compare with."""
     new_ads: int = 0
     may_be_more: bool = False
-    """Whether the count stopped at `LOOKED_AT` ads before it had met all that were added."""
+    """Whether the scan hit its limit before it had found all the ads that were added."""
 
 
 @dataclass(frozen=True, slots=True)
 class Found:
-    """Ads of a check."""
+    """The new or the changed ads of a check."""
 
     ads: Sequence[StoredAd] = ()
-    """At most a few hundred of them."""
+    """A few hundred at most, so possibly fewer than `count`."""
     count: int = 0
 
 
 @dataclass(frozen=True, slots=True)
 class CheckPage:
-    """One check of a domain."""
+    """The data for a check's page."""
 
     fetch: Fetch
     before: datetime | None
@@ -99,16 +110,18 @@ class CheckPage:
     new: Found = Found()
     """Ads that are new since `before`, the newest first."""
     changed: Found = Found()
-    """Ads that it was the last to find changed."""
+    """Ads whose most recent change was found by this check."""
 
 
 def read_check(connection: Connection, domain: DomainName, fetch_id: int) -> CheckPage:
-    """Return a check with what was new in it. Raises: NotFound."""
+    """Load a check with its new and changed ads. Raises: NotFound."""
     row = connection.execute(FETCH, {"id": fetch_id}).one_or_none()
     if row is None or row.domain != domain.name:
         raise NotFound(f"there is no check {fetch_id} of {domain}")
     fetch = fetch_of(row)
-    previous = connection.execute(_BEFORE, {"domain": domain.name, "id": fetch_id}).one_or_none()
+    previous = connection.execute(
+        _SELECT_PREVIOUS_CHECK, {"domain": domain.name, "id": fetch_id}
+    ).one_or_none()
     if previous is None:
         return CheckPage(fetch, None)
     new = _new_ads_parameters(fetch, previous.id, previous.finished_at) | {"count": MOST}
@@ -116,47 +129,51 @@ def read_check(connection: Connection, domain: DomainName, fetch_id: int) -> Che
     return CheckPage(
         fetch=fetch,
         before=previous.finished_at,
-        new=_found(connection, _NEW, new),
-        changed=_found(connection, _CHANGED, changed),
+        new=_read_check_ads(connection, _SELECT_NEW, new),
+        changed=_read_check_ads(connection, _SELECT_CHANGED, changed),
     )
 
 
 def read_outcome(connection: Connection, fetch: Fetch) -> CheckOutcome:
     """Count the ads that the page of a check lists as new."""
     check = {"domain": fetch.domain.name, "id": fetch.id}
-    previous = connection.execute(_BEFORE, check).one_or_none()
+    previous = connection.execute(_SELECT_PREVIOUS_CHECK, check).one_or_none()
     if previous is None:
         return CheckOutcome()
     parameters = _new_ads_parameters(fetch, previous.id, previous.finished_at)
-    added = connection.scalar(_COUNT_ADDED, parameters)
-    if not added:
+    added_count = connection.scalar(_COUNT_ADDED, parameters)
+    if not added_count:
         return CheckOutcome(previous.finished_at)
-    formats = connection.execute(_COUNT_NEW, parameters).all()
-    new_ads = sum(row.new_ads for row in formats)
-    reached_limit = any(row.looked_at == LOOKED_AT for row in formats)
-    return CheckOutcome(previous.finished_at, new_ads, reached_limit and new_ads < added)
+    format_rows = connection.execute(_COUNT_NEW, parameters).all()
+    new_ads = sum(row.new_ads for row in format_rows)
+    reached_limit = any(row.looked_at == LOOKED_AT for row in format_rows)
+    return CheckOutcome(previous.finished_at, new_ads, reached_limit and new_ads < added_count)
 
 
-def _new_ads_parameters(fetch: Fetch, previous_id: int, before: datetime) -> dict[str, object]:
-    """Return which ads are new in a check, given the previous complete one.
+def _new_ads_parameters(
+    fetch: Fetch, previous_id: int, previous_end: datetime
+) -> dict[str, object]:
+    """Return the SQL parameters that select the ads new since the previous complete check.
 
     A complete check includes the ads that stopped or failed checks found in between. Otherwise it
     would report "no new ads" for a period that had some.
     """
-    ended = fetch.finished_at or fetch.asked_at
+    ended_at = fetch.finished_at or fetch.asked_at
     return {
         "domain": fetch.domain.name,
         "first_id": previous_id + 1 if fetch.state is FetchState.DONE else fetch.id,
         "id": fetch.id,
         "formats": sorted(FORMATS),
         "looked_at": LOOKED_AT,
-        "start": start_of(first_new_day(archive_day(ended), archive_day(before))),
-        "until": ended + AHEAD,
+        "start": start_of(first_new_day(archive_day(ended_at), archive_day(previous_end))),
+        "until": ended_at + AHEAD,
     }
 
 
-def _found(connection: Connection, statement: TextClause, values: Mapping[str, object]) -> Found:
-    rows = connection.execute(statement, values).all()
+def _read_check_ads(
+    connection: Connection, statement: TextClause, parameters: Mapping[str, object]
+) -> Found:
+    rows = connection.execute(statement, parameters).all()
     return Found(
         [stored_ad(row) for row in rows],
         sum({row.format: row.counted for row in rows}.values()),

@@ -1,1 +1,1 @@
-"""Finding domains, advertisers and ads by what people type. Start at `query`."""
+"""The site's search for stored domains, advertisers and ads. Start at `query`."""

@@ -1,4 +1,9 @@
-"""Find ads by their words, however many are stored."""
+"""Full-text search over the stored ads, at a bounded cost however many there are.
+
+The index on `ad_content.search` finds candidates. Where it cannot decide a match, as with the "%"
+in "20% off", the ad's text is tested in Python. Only ads whose content has been downloaded can be
+found, so this module also tells `search.results` what a search may have missed.
+"""
 
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass
@@ -18,12 +23,12 @@ from ppcfetch.infrastructure.database.planner import without_table_scans
 from ppcfetch.words import _, number
 
 MAX_MATCHES = 2_000
-"""Ads with the words that are looked at. The index cannot return the newest first."""
+"""At most this many matches are collected and sorted. The index cannot return the newest first."""
 MAX_LOOKED_AT = 10_000
-"""Ads with all words in any order that are looked at to find a phrase, or to leave out others."""
+"""At most this many candidates (all words, in any order) are tested for phrases and exclusions."""
 
-# Texts are only read where the index leaves a doubt.
-_CANDIDATES = """
+# One row per candidate ad. `texts` is NULL if the index alone proves the match.
+_SELECT_CANDIDATES = """
 SELECT domain, advertiser_id, creative_id,
     CASE WHEN CAST(:certain AS text) <> '' AND (search @@ CAST(:certain AS tsquery)) IS NOT TRUE
         THEN array_remove(
@@ -37,7 +42,8 @@ WHERE CAST(:unwanted AS text) = '' OR NOT search @@ CAST(:unwanted AS tsquery)
 LIMIT :most
 """
 
-_NEWEST = text(f"""
+# The full rows of the :count most recently shown ads among the given keys.
+_SELECT_NEWEST_MATCHES = text(f"""
 SELECT kept.*, advertisers.name, {CONTENT}
 FROM (
     SELECT ads.* FROM unnest(
@@ -58,7 +64,7 @@ LEFT JOIN LATERAL (
 ORDER BY last_shown DESC NULLS LAST, kept.domain, kept.advertiser_id, kept.creative_id
 """)  # noqa: S608 -- our own names
 
-_BASIS = f"""
+_COUNT_SEARCHABLE = f"""
 SELECT count(*) AS ads, count(*) FILTER (WHERE length(search) > 0) AS with_words,
     count(*) FILTER (
         WHERE '{ALL_COUNTRIES}' = ANY(looked_up) OR looked_up @> CAST(:asked AS text[])
@@ -68,8 +74,10 @@ FROM (
     SELECT countries, looked_up, search FROM ad_content WHERE {{conditions}} LIMIT :looked_at
 ) nearly
 """  # noqa: S608 -- our own names
-_ESTIMATED = text("SELECT reltuples FROM pg_class WHERE oid = CAST('ad_content' AS regclass)")
-_STORED = f"""
+_ESTIMATE_CONTENT_ROWS = text(
+    "SELECT reltuples FROM pg_class WHERE oid = CAST('ad_content' AS regclass)"
+)
+_COUNT_STORED = f"""
 SELECT CAST(coalesce(sum(ads), 0) AS bigint) FROM (
     SELECT {ads_once_sql("held")} AS ads FROM domain_advertisers held WHERE {{conditions}}
     GROUP BY advertiser_id
@@ -77,12 +85,13 @@ SELECT CAST(coalesce(sum(ads), 0) AS bigint) FROM (
 """  # noqa: S608 -- our own names
 
 # An ad that is stored both under its advertiser and under its domain is found under the domain.
-_ONCE = f"""({is_domain_sql("domain")} OR NOT EXISTS (
+_DEDUPE = f"""({is_domain_sql("domain")} OR NOT EXISTS (
     SELECT FROM ad_content twin
     WHERE twin.creative_id = ad_content.creative_id AND {is_domain_sql("twin.domain")}
     OFFSET 0
 ))"""
-_NOT_NAMED = f"""(
+# For an ad stored under its advertiser, `-domain:` applies to the domain in the ad's own URL.
+_URL_ALLOWED = f"""(
     {is_domain_sql("domain")} OR coalesce(named_domain, '') <> ALL(CAST(:not_domain AS text[]))
 )"""
 
@@ -100,17 +109,17 @@ _CONDITIONS = {
     "not_domain": "domain <> ALL(CAST(:not_domain AS text[]))",
     "not_advertiser": "advertiser_id <> ALL(CAST(:not_advertiser AS text[]))",
 }
-_COUNTRIES = frozenset({"country", "not_country"})
+_COUNTRY_FILTERS = frozenset({"country", "not_country"})
 
 
 @dataclass(frozen=True, slots=True)
 class AdHits:
-    """Ads that say what was searched for."""
+    """The ads that match a search."""
 
     ads: Sequence[StoredAd] = ()
-    """The most recently shown."""
+    """The most recently shown matches."""
     count: int = 0
-    """How many there are; `MAX_MATCHES` stands for that many or more."""
+    """The number of matches, capped at `MAX_MATCHES`."""
     is_cut: bool = False
     """Whether there may be more than were counted."""
 
@@ -118,108 +127,119 @@ class AdHits:
 def find_ads(
     connection: Connection, search: SearchWords, count: int, most: int = MAX_MATCHES
 ) -> AdHits:
-    """Return the ads with all the words of a search that pass its filters.
+    """Return up to `count` ads that have all the words of a search and pass its filters.
 
-    At most `most` are looked at to find the most recently shown ones.
+    `most` limits the matches from which the most recently shown are picked.
     """
     if not search.is_specific:
         return AdHits()
     with without_table_scans(connection):
-        found = _matching(connection, search, most)
+        matches = _find_matches(connection, search, most)
     only_text = IN_TEXT in search.filters
-    values = {
-        "domains": [row.domain for row in found],
-        "advertisers": [row.advertiser_id for row in found],
-        "creatives": [row.creative_id for row in found],
+    parameters = {
+        "domains": [row.domain for row in matches],
+        "advertisers": [row.advertiser_id for row in matches],
+        "creatives": [row.creative_id for row in matches],
         "count": most if only_text else count,
     }
-    ads = [stored_ad(row) for row in connection.execute(_NEWEST, values)] if found else []
+    ads = (
+        [stored_ad(row) for row in connection.execute(_SELECT_NEWEST_MATCHES, parameters)]
+        if matches
+        else []
+    )
     if only_text:
         ads = [stored for stored in ads if says(stored, search)]
-    return AdHits(ads[:count], len(ads) if only_text else len(found), is_cut=len(found) >= most)
+    return AdHits(ads[:count], len(ads) if only_text else len(matches), is_cut=len(matches) >= most)
 
 
-def _matching(connection: Connection, search: SearchWords, most: int) -> Sequence[Row[Any]]:
-    """Return the keys of up to `most` ads that match, in no order."""
-    values = _values(search, filters.resolve_filters(connection, search))
-    statement = text(_CANDIDATES.format(conditions=_content(values)))
-    values |= {"certain": search.expression, "unwanted": search.unwanted_words}
-    found: list[Row[Any]] = []
-    for limit in (most, MAX_LOOKED_AT):  # mostly, the first are enough
-        rows = connection.execute(statement, {**values, "most": limit}).all()
-        matches = (row for row in rows if row.texts is None or search.is_said_in(row.texts))
-        found = list(islice(matches, most))
-        if len(found) == most or len(rows) < limit:
+def _find_matches(
+    connection: Connection, search: SearchWords, max_matches: int
+) -> Sequence[Row[Any]]:
+    """Return the keys of up to `max_matches` ads that match, in no order."""
+    parameters = _query_parameters(search, filters.resolve_filters(connection, search))
+    statement = text(_SELECT_CANDIDATES.format(conditions=_content_where(parameters)))
+    parameters |= {"certain": search.expression, "unwanted": search.unwanted_words}
+    matches: list[Row[Any]] = []
+    for limit in (max_matches, MAX_LOOKED_AT):  # the smaller limit is usually enough
+        rows = connection.execute(statement, {**parameters, "most": limit}).all()
+        confirmed = (row for row in rows if row.texts is None or search.is_said_in(row.texts))
+        matches = list(islice(confirmed, max_matches))
+        if len(matches) == max_matches or len(rows) < limit:
             break
-    return found
+    return matches
 
 
 def says(stored: StoredAd, search: SearchWords) -> bool:
-    """Return whether an ad has the words in its text, apart from its address and business name."""
+    """Return whether an ad's text matches, ignoring its display URL and business name."""
     words = stored.content.words
     texts = (words.headline, words.description, words.call_to_action, *words.sitelinks)
     return search.is_said_in([*filter(None, (*texts, stored.content.picture_text))])
 
 
 def read_coverage(connection: Connection, resolved: filters.Resolved) -> tuple[int, int] | None:
-    """Return of how many ads the words are known, and how many the filters leave.
+    """Count the ads within the domain and advertiser filters: (ads with known text, all ads).
 
-    That is None if there are too many to count for each search.
+    Return None if there are too many to count on every search.
     """
-    values = _values(SearchWords(), resolved)
-    names = [name for name in values if name not in _COUNTRIES]
-    is_narrowed = "domain" in names or "advertiser" in names
-    if not is_narrowed and connection.scalar(_ESTIMATED) >= MAX_LOOKED_AT:
+    parameters = _query_parameters(SearchWords(), resolved)
+    filter_names = [name for name in parameters if name not in _COUNTRY_FILTERS]
+    is_narrowed = "domain" in filter_names or "advertiser" in filter_names
+    if not is_narrowed and connection.scalar(_ESTIMATE_CONTENT_ROWS) >= MAX_LOOKED_AT:
         return None
-    read = _count(connection, names, values)
-    if read.ads >= MAX_LOOKED_AT:
+    counts = _count_searchable(connection, filter_names, parameters)
+    if counts.ads >= MAX_LOOKED_AT:
         return None
-    stored = connection.scalar(text(_STORED.format(conditions=_where(names))), values)
-    return read.with_words, max(stored, read.with_words)
+    stored_count = connection.scalar(
+        text(_COUNT_STORED.format(conditions=_where(filter_names))), parameters
+    )
+    return counts.with_words, max(stored_count, counts.with_words)
 
 
 def read_gaps(
     connection: Connection, search: SearchWords, resolved: filters.Resolved, *, is_cut: bool = False
 ) -> Iterator[str]:
-    """Yield a sentence for each reason why a search may have missed ads that were read.
+    """Yield a sentence for each reason why a search may have missed ads whose text is known.
 
     With `is_cut`, the results already say that there are more than were counted.
     """
-    values = _values(search, resolved)
+    parameters = _query_parameters(search, resolved)
     if not is_cut and (
         search.excluded
         or signs_in(search.typed)
         or any(len(phrase) > 1 for phrase in search.phrases)
     ):
-        nearly = _count(connection, values, values)
-        if nearly.ads >= MAX_LOOKED_AT:
+        candidates = _count_searchable(connection, parameters, parameters)
+        if candidates.ads >= MAX_LOOKED_AT:
             note = _("Only {} ads with these words were looked at. Add a word or a filter.")
             yield note.format(number(MAX_LOOKED_AT))
-    if _COUNTRIES & values.keys():
-        anywhere = _count(connection, [name for name in values if name not in _COUNTRIES], values)
-        if anywhere.with_countries < anywhere.ads:
+    if _COUNTRY_FILTERS & parameters.keys():
+        counts = _count_searchable(
+            connection, [name for name in parameters if name not in _COUNTRY_FILTERS], parameters
+        )
+        if counts.with_countries < counts.ads:
             yield _(
                 "Countries are known for {} of the {} ads looked at. They are collected only when"
                 " somebody asks on the page of a domain or an ad, or the operator has chosen some."
-            ).format(number(anywhere.with_countries), number(anywhere.ads))
+            ).format(number(counts.with_countries), number(counts.ads))
 
 
-def _count(connection: Connection, names: Collection[str], values: dict[str, object]) -> Row[Any]:
-    """Count the read ads that pass the named conditions, up to `MAX_LOOKED_AT`."""
-    statement = text(_BASIS.format(conditions=_content(names)))
+def _count_searchable(
+    connection: Connection, names: Collection[str], parameters: dict[str, object]
+) -> Row[Any]:
+    """Count the `ad_content` rows that pass the named `_CONDITIONS`, up to the scan limit."""
+    statement = text(_COUNT_SEARCHABLE.format(conditions=_content_where(names)))
     with without_table_scans(connection):
-        return connection.execute(statement, values).one()
+        return connection.execute(statement, parameters).one()
 
 
-def _values(search: SearchWords, resolved: filters.Resolved) -> dict[str, object]:
+def _query_parameters(search: SearchWords, resolved: filters.Resolved) -> dict[str, object]:
     words = {"words": search.wanted_words} if search.phrases else {}
-    asked = [code for name in _COUNTRIES for code in resolved.values.get(name, ())]
-    return {**words, **resolved.values, "asked": asked, "looked_at": MAX_LOOKED_AT}
+    countries = [code for name in _COUNTRY_FILTERS for code in resolved.values.get(name, ())]
+    return {**words, **resolved.values, "asked": countries, "looked_at": MAX_LOOKED_AT}
 
 
-def _content(names: Collection[str]) -> str:
-    """Return the conditions for rows of `ad_content`."""
-    return f"{_where(names)} AND {_NOT_NAMED if 'not_domain' in names else 'true'} AND {_ONCE}"
+def _content_where(names: Collection[str]) -> str:
+    return f"{_where(names)} AND {_URL_ALLOWED if 'not_domain' in names else 'true'} AND {_DEDUPE}"
 
 
 def _where(names: Iterable[str]) -> str:

@@ -1,4 +1,4 @@
-"""Which domains, advertisers and countries the filters of a search stand for."""
+"""Resolve search filters such as `advertiser:Acme` to stored domains, IDs and country codes."""
 
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
@@ -14,9 +14,9 @@ from ppcfetch.errors import InvalidDomain, InvalidFilter
 from ppcfetch.words import _
 
 MAX_NAMED = 50
-"""Domains or advertisers that a filter may mean."""
+"""One filter expands to at most this many domains or advertisers."""
 
-_NOTHING = {
+_NO_MATCH_NOTES = {
     "domain": _("“{}” matches no domain stored here."),
     "advertiser": _("“{}” matches no advertiser stored here."),
     "country": _("“{}” names no country. Use a code such as US or DE."),
@@ -28,58 +28,64 @@ class Resolved:
     """The filters of a search as stored names, IDs and codes."""
 
     values: Mapping[str, Sequence[str]]
-    """By the name of the filter; exclusions begin with ``not_``."""
+    """Keyed by filter name, with ``not_`` before an exclusion: ``{"not_country": ["DE"]}``."""
     notes: Sequence[str]
 
     def allows(self, name: str, value: str) -> bool:
-        """Return whether a domain or an advertiser passes the filters of its kind."""
+        """Return whether `value` passes the filters called `name`, such as "domain"."""
         is_wanted = value in self.values.get(name, [value])
         return is_wanted and value not in self.values.get(f"not_{name}", ())
 
 
 def resolve_filters(connection: Connection, search: SearchWords) -> Resolved:
-    """Look up what each filter means, with a note if that is nothing or too much."""
+    """Resolve each filter, with a note for the user if it matches nothing or too many names."""
     values: dict[str, list[str]] = {}
     notes = []
-    for one in search.filters:
-        if one.name not in FILTERS:
+    for filter_ in search.filters:
+        if filter_.name not in FILTERS:
             continue
-        find = _domains if one.name == "domain" else _advertisers
-        found = _countries(one.value) if one.name == "country" else find(connection, one.value)
-        if one.name == "domain" and one.excludes and not found:
+        find = _resolve_domain if filter_.name == "domain" else _resolve_advertiser
+        matches = (
+            _resolve_country(filter_.value)
+            if filter_.name == "country"
+            else find(connection, filter_.value)
+        )
+        if filter_.name == "domain" and filter_.excludes and not matches:
             with suppress(InvalidDomain):  # never looked up, but an advertiser's ads may name it
-                found = [DomainName.parse(one.value).name]
-        values.setdefault("not_" * one.excludes + one.name, []).extend(found[:MAX_NAMED])
-        if not found:
-            notes.append(_NOTHING[one.name].format(one))
-        elif len(found) > MAX_NAMED:
-            notes.append(_("“{}” matches many names; only {} were used.").format(one, MAX_NAMED))
+                matches = [DomainName.parse(filter_.value).name]
+        values.setdefault("not_" * filter_.excludes + filter_.name, []).extend(matches[:MAX_NAMED])
+        if not matches:
+            notes.append(_NO_MATCH_NOTES[filter_.name].format(filter_))
+        elif len(matches) > MAX_NAMED:
+            notes.append(
+                _("“{}” matches many names; only {} were used.").format(filter_, MAX_NAMED)
+            )
     if search.listed is not None:
-        named = set(values.get("domain", search.listed))
-        values["domain"] = [domain for domain in search.listed if domain in named]
+        allowed = set(values.get("domain", search.listed))
+        values["domain"] = [domain for domain in search.listed if domain in allowed]
     if search.unlisted:
         values.setdefault("not_domain", []).extend(search.unlisted)
     return Resolved(values, notes)
 
 
-def _domains(connection: Connection, named: str) -> Sequence[str]:
-    """Return the domain with exactly this name, or those with a part of it."""
+def _resolve_domain(connection: Connection, name: str) -> Sequence[str]:
+    """Return the domain with exactly this name, or else the domains that contain the name."""
     with suppress(InvalidDomain):
-        named = DomainName.parse(named).unicode
-    found = [hit.domain for hit in find_domains(connection, named, MAX_NAMED + 1)]
-    exact = [one for one in found if named.lower() in {one.name, one.unicode}]
-    return [one.name for one in exact or found]
+        name = DomainName.parse(name).unicode
+    matches = [hit.domain for hit in find_domains(connection, name, MAX_NAMED + 1)]
+    exact = [domain for domain in matches if name.lower() in {domain.name, domain.unicode}]
+    return [domain.name for domain in exact or matches]
 
 
-def _advertisers(connection: Connection, named: str) -> Sequence[str]:
-    reference = ArchiveReference.parse(named)
+def _resolve_advertiser(connection: Connection, name: str) -> Sequence[str]:
+    reference = ArchiveReference.parse(name)
     if reference and reference.advertiser_id:
         return [reference.advertiser_id]
-    return [hit.advertiser_id for hit in find_advertisers(connection, named, MAX_NAMED + 1)]
+    return [hit.advertiser_id for hit in find_advertisers(connection, name, MAX_NAMED + 1)]
 
 
-def _countries(named: str) -> Sequence[str]:
+def _resolve_country(name: str) -> Sequence[str]:
     try:
-        return [parse_country(named)]
+        return [parse_country(name)]
     except InvalidFilter:
         return []

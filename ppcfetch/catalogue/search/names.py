@@ -1,6 +1,7 @@
-"""Find domains and advertisers by any part of their names, also if it is spelled slightly wrong.
+"""Find stored domains and advertisers by part of their name, and domains despite typos.
 
-Each search reads a limited number of rows, however much is stored.
+The site's search uses this. Names are indexed by trigram (`pieces` in SQL), and each search reads a
+limited number of rows. A domain's label is the part before its first dot: `oak` in `oak.example`.
 """
 
 import re
@@ -17,18 +18,17 @@ from ppcfetch.infrastructure.database.planner import without_table_scans
 from ppcfetch.text.folding import distance
 
 MAX_CANDIDATES = 200
-"""Rows with a part of the name that are compared."""
+"""Each index scan returns at most this many names for ranking."""
 PIECE = 3
-"""The length of the pieces in the index."""
 MIN_LENGTH, MAX_LENGTH = 3, 60
-"""Other names are not corrected."""
+"""Typos are corrected only in labels whose length is in this range."""
 LONG_NAME = 9
 """From this length on, two letters may be wrong instead of one."""
 
 
 @dataclass(frozen=True, slots=True)
 class DomainHit:
-    """A domain that was looked up."""
+    """A domain in search results, with its number of ads and the time of its last update."""
 
     domain: DomainName
     ads: int
@@ -37,7 +37,7 @@ class DomainHit:
 
 @dataclass(frozen=True, slots=True)
 class AdvertiserHit:
-    """An advertiser, with its ads on all domains that were looked up."""
+    """An advertiser in search results, with its totals over all stored domains."""
 
     advertiser_id: str
     name: str | None
@@ -46,9 +46,9 @@ class AdvertiserHit:
     last_shown: datetime | None
 
 
-# Names with exactly this label, names that begin with it, and names that contain it. The last are
-# planned on their own: for the sake of the union, the planner would read all names in their order.
-_DOMAINS = text(f"""
+# One row per domain whose label is :part, or whose name begins with or contains it. The last case
+# is materialised, because the planner would otherwise read all names in order to feed the UNION.
+_SEARCH_DOMAINS = text(f"""
 WITH containing AS MATERIALIZED (
     SELECT domain, title, ads, checked_at FROM domains
     WHERE pieces(coalesce(title, domain)) @> CAST(:pieces AS text[])
@@ -71,13 +71,14 @@ ORDER BY split_part(coalesce(title, domain), '.', 1) = :part DESC, ads DESC, dom
 LIMIT :count
 """)  # noqa: S608 -- our own names
 
-# All names with one wrong letter, and a few with two.
-_SPELLED_ALIKE = text("""
+# Finds all labels with one typo, and a few with two. `shortened` returns a word and its variants
+# with one letter removed; words that are one typo apart have a variant in common.
+_SELECT_SIMILAR_DOMAINS = text("""
 SELECT domain, ads, checked_at FROM domains
 WHERE shortened(split_part(domain, '.', 1)) && shortened(:label) AND ads > 0
 """)
 
-_ADVERTISERS = text(f"""
+_SEARCH_ADVERTISERS = text(f"""
 SELECT named.advertiser_id, named.name, {ads_once_sql("held")} AS ads,
     count(*) FILTER (WHERE {is_domain_sql("held.domain")}) AS domains,
     max(held.last_shown) AS last_shown
@@ -92,82 +93,87 @@ FROM (
 GROUP BY 1, 2 ORDER BY ads DESC, 1 LIMIT :count
 """)  # noqa: S608 -- our own names
 
-_NOT_IN_NAMES = re.compile(r"[^\w-]")
+_LABEL_END_PATTERN = re.compile(r"[^\w-]")
 _LAST_CHARACTER = chr(0x10FFFF)
 
 
 def find_domains(connection: Connection, words: str, count: int) -> Sequence[DomainHit]:
-    """Return domains with these words in their name, the ones named exactly so first.
+    """Return domains whose name contains the words, exact label matches first.
 
-    Names have hyphens or nothing where people type spaces.
+    Domains have no spaces, so "oak tents" searches for `oak-tents` and `oaktents`.
     """
     words = words.lower()
     hits: dict[DomainHit, None] = {}
     for part in sorted({words.replace(" ", "-"), words.replace(" ", "")}):
-        hits |= dict.fromkeys(_domains(connection, part, count))
+        hits |= dict.fromkeys(_domains_containing(connection, part, count))
     return list(hits)[:count]
 
 
 def find_advertisers(connection: Connection, words: str, count: int) -> Sequence[AdvertiserHit]:
     """Return advertisers with all these words in their name, those with the most ads first."""
     parts = words.lower().split()
-    pieces = {piece for part in parts for piece in _pieces(part)}
-    values = {
+    trigrams = {trigram for part in parts for trigram in _trigrams(part)}
+    parameters = {
         "parts": parts,
-        "pieces": [piece for piece in pieces if len(piece) == PIECE] or list(pieces),
+        "pieces": [trigram for trigram in trigrams if len(trigram) == PIECE] or list(trigrams),
         "most": MAX_CANDIDATES,
         "count": count,
     }
     if not parts:
         return []
     with without_table_scans(connection):
-        return [AdvertiserHit(*row) for row in connection.execute(_ADVERTISERS, values)]
+        return [AdvertiserHit(*row) for row in connection.execute(_SEARCH_ADVERTISERS, parameters)]
 
 
 def similar_domains(connection: Connection, typed: str, count: int) -> Sequence[DomainHit]:
-    """Return domains with ads that were probably meant: one letter is wrong, or two of many."""
-    meant = _NOT_IN_NAMES.split(typed.lower())[0]
-    if not MIN_LENGTH <= len(meant) <= MAX_LENGTH:
+    """Return domains with ads whose label is one typo from `typed`, or two for a long label."""
+    label = _LABEL_END_PATTERN.split(typed.lower())[0]
+    if not MIN_LENGTH <= len(label) <= MAX_LENGTH:
         return []
     with without_table_scans(connection):
-        alike = connection.execute(_SPELLED_ALIKE, {"label": meant}).all()
-    hits = {_domain(row) for row in alike if distance(meant, row.domain.partition(".")[0]) <= 1}
-    if len(meant) >= LONG_NAME and not hits:
+        rows = connection.execute(_SELECT_SIMILAR_DOMAINS, {"label": label}).all()
+    hits = {
+        _hit_from_row(row) for row in rows if distance(label, row.domain.partition(".")[0]) <= 1
+    }
+    if len(label) >= LONG_NAME and not hits:
         # If two letters are wrong, one third of the name is right.
-        size = len(meant) // 3
-        for part in (meant[:size], meant[size : 2 * size], meant[2 * size :]):
-            hits.update(_domains(connection, part, MAX_CANDIDATES))
-    wrong = {hit: distance(meant, hit.domain.unicode.partition(".")[0]) for hit in hits}
-    close = [hit for hit in hits if hit.ads and wrong[hit] <= 2]  # noqa: PLR2004 - see above
-    return sorted(close, key=lambda hit: (wrong[hit], -hit.ads, hit.domain.name))[:count]
+        size = len(label) // 3
+        for part in (label[:size], label[size : 2 * size], label[2 * size :]):
+            hits.update(_domains_containing(connection, part, MAX_CANDIDATES))
+    distances = {hit: distance(label, hit.domain.unicode.partition(".")[0]) for hit in hits}
+    close = [hit for hit in hits if hit.ads and distances[hit] <= 2]  # noqa: PLR2004 - see above
+    return sorted(close, key=lambda hit: (distances[hit], -hit.ads, hit.domain.name))[:count]
 
 
 def find_parts(name: str, words: str) -> Iterator[tuple[str, bool]]:
-    """Yield the parts of a name, each with whether it was searched for."""
-    wanted = "|".join(map(re.escape, sorted(words.split(), key=len, reverse=True)))
-    parts = re.split(f"({wanted})", name, flags=re.IGNORECASE) if wanted else [name]
-    return ((part, bool(place % 2)) for place, part in enumerate(parts) if part)
+    """Split a name for highlighting: yield (segment, whether it is one of the search words)."""
+    pattern = "|".join(map(re.escape, sorted(words.split(), key=len, reverse=True)))
+    parts = re.split(f"({pattern})", name, flags=re.IGNORECASE) if pattern else [name]
+    return ((part, bool(index % 2)) for index, part in enumerate(parts) if part)
 
 
-def _domains(connection: Connection, part: str, count: int) -> Iterator[DomainHit]:
+def _domains_containing(connection: Connection, part: str, count: int) -> Iterator[DomainHit]:
     with without_table_scans(connection):
-        return map(_domain, connection.execute(_DOMAINS, _values(part, count)).all())
+        return map(
+            _hit_from_row,
+            connection.execute(_SEARCH_DOMAINS, _domain_parameters(part, count)).all(),
+        )
 
 
-def _values(part: str, count: int) -> dict[str, object]:
+def _domain_parameters(part: str, count: int) -> dict[str, object]:
     return {
         "part": part,
-        "pieces": sorted(_pieces(part)),
+        "pieces": sorted(_trigrams(part)),
         "last": _LAST_CHARACTER,
         "most": MAX_CANDIDATES,
         "count": count,
     }
 
 
-def _pieces(part: str) -> set[str]:
-    """Return every piece that a name with this part has, as the function `pieces` cuts it."""
-    return {part[place : place + PIECE] for place in range(max(1, len(part) - PIECE + 1))}
+def _trigrams(part: str) -> set[str]:
+    """Split text like the SQL function `pieces`: "tents" gives "ten", "ent" and "nts"."""
+    return {part[start : start + PIECE] for start in range(max(1, len(part) - PIECE + 1))}
 
 
-def _domain(row: Row[Any]) -> DomainHit:
+def _hit_from_row(row: Row[Any]) -> DomainHit:
     return DomainHit(DomainName(row.domain), row.ads, row.checked_at)

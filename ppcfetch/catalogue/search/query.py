@@ -1,4 +1,9 @@
-"""What somebody typed into the search field, and where its words are in a text."""
+"""Parse the text of the site's search field, and match it against the text of ads.
+
+For example, `"free delivery" -used country:GB tent` requires a phrase and a word that begins with
+"tent", excludes "used", and filters by country. A parsed search gives PostgreSQL `tsquery`
+expressions for the full-text index, and an exact test for the ads that the index cannot decide.
+"""
 
 import re
 from collections.abc import Iterable, Iterator, Sequence
@@ -13,27 +18,28 @@ from ppcfetch.text.comparing.terms import Term, is_spaced
 from ppcfetch.words import _
 
 MAX_PHRASES = 12
-"""Further words are left out, with a note."""
+"""Words and phrases beyond this number are ignored, with a note to the user."""
 MIN_BEGINNING = 2
-"""The last word is taken as the beginning of longer ones if it has at least this many letters."""
+"""The last word also matches as a prefix if it has at least this many characters."""
 
 FILTERS = ("domain", "advertiser", "country")
 LIST = "list"
-"""A filter whose domains depend on who searches: see `SearchWords.listed`."""
-_NOTHING = "'a' & !'a'"
+"""The filter by a user's domain list. The caller resolves it into `SearchWords.listed`."""
+_MATCH_NOTHING_TSQUERY = "'a' & !'a'"
 
-_PART = re.compile(
+# The groups are an optional minus, an optional filter name, and a quoted or an unquoted value.
+_TOKEN_PATTERN = re.compile(
     r'(-?)(?:(domain|advertiser|country|list|(?<!-)in(?=:text(?!\S))):)?(?:"([^"]*)"?|([^\s"]+))',
     re.IGNORECASE,
 )
-_OPERATOR = re.compile(
+_UNSUPPORTED_OPERATOR_PATTERN = re.compile(
     r"^(?:AND|OR|NOT|NEAR|&&|-)$|^[+!~(\u2013\u2014\u2212]|[*|]|\)$|^(?!mailto:)[^\W\d]+[:=<>~](?!//)"
 )
-"""What other search engines take for an operator."""
-_QUOTES = str.maketrans(dict.fromkeys("“”„«»", '"'))
-_ADVERTISER = re.compile(r"\bAR[0-9]{8,30}\b", re.IGNORECASE)
-_CREATIVE = re.compile(r"\bCR[0-9]{8,30}\b", re.IGNORECASE)
-_ARCHIVE_DOMAIN = re.compile(
+"""Matches the syntax of other search engines, such as `OR`, `+tent`, `tent*` and `site:x`."""
+_TO_ASCII_QUOTES = str.maketrans(dict.fromkeys("“”„«»", '"'))
+_ADVERTISER_ID_PATTERN = re.compile(r"\bAR[0-9]{8,30}\b", re.IGNORECASE)
+_CREATIVE_ID_PATTERN = re.compile(r"\bCR[0-9]{8,30}\b", re.IGNORECASE)
+_ARCHIVE_URL_PATTERN = re.compile(
     r"adstransparency\.google\.com(?=[/?]).*[?&](?:amp;)?domain=([^&#\s]+)", re.IGNORECASE
 )
 
@@ -53,49 +59,49 @@ class Filter(NamedTuple):
 
 
 IN_TEXT = Filter("in", "text")
-"""Leaves out the ads that have the words only in their address or business name."""
+"""`in:text` excludes ads that have the words only in their display URL or business name."""
 
 
 @dataclass(frozen=True, slots=True)
 class SearchWords:
-    """A search in the words of ads. `phrases` and `excluded` have words as the index does."""
+    """A parsed search. The words in `phrases` and `excluded` are normalised as in the index."""
 
     typed: str = ""
     """The words as they were typed, without filters."""
     phrases: Sequence[Phrase] = ()
-    """All must be there; the words of one phrase stand beside each other."""
+    """An ad must contain every phrase, which is a single word or several adjacent words."""
     excluded: Sequence[Phrase] = ()
     is_open: bool = False
-    """The last word may be the beginning of a longer one."""
+    """Whether the last word also matches as a prefix."""
     advertiser: str | None = None
     domain: str | None = None
     country: str | None = None
     more: Sequence[Filter] = ()
     """The other filters: exclusions, alternatives to the three above, and `IN_TEXT`."""
     notes: Sequence[str] = ()
-    """What was not understood, and what was done with it."""
+    """Messages for the user about input that was ignored or not understood."""
     terms: Sequence[Term] = ()
-    """The phrases as they were typed, with their signs and umlauts."""
+    """The phrases as they were typed, with their symbols and umlauts."""
     excluded_terms: Sequence[Term] = ()
     whole: Term | None = None
-    """Several words without quotes, as one name: Copper Kettle also finds CopperKettle."""
+    """All words as one term, if none is quoted, so that Copper Kettle also finds CopperKettle."""
     signs: frozenset[str] = frozenset()
     """Percent and currency signs that were typed without a word. They may be anywhere in an ad."""
     listed: Sequence[str] | None = None
     """The domains of the lists that the search is limited to; None without that filter."""
     unlisted: Sequence[str] = ()
-    """The domains of the lists that it leaves out."""
+    """The domains of the lists that are excluded with `-list:`."""
 
     def __post_init__(self) -> None:
-        """Take the phrases as they are if nothing says how they were typed."""
+        """Derive the terms from the phrases if the caller gave none."""
         if not self.terms and not self.excluded_terms:
-            wanted = [" ".join(phrase) for phrase in self.phrases]
-            object.__setattr__(self, "terms", _terms(wanted, is_open=self.is_open))
-            object.__setattr__(self, "excluded_terms", _terms(map(" ".join, self.excluded)))
+            texts = [" ".join(phrase) for phrase in self.phrases]
+            object.__setattr__(self, "terms", _build_terms(texts, is_open=self.is_open))
+            object.__setattr__(self, "excluded_terms", _build_terms(map(" ".join, self.excluded)))
 
     @classmethod
     def parse(cls, typed: str) -> "SearchWords":
-        """Read quotes, ``-word`` and filters, such as ``country:GB`` or ``-advertiser:Acme``."""
+        """Parse quotes, ``-word`` and filters such as ``country:GB`` or ``-advertiser:Acme``."""
         phrases: list[str] = []
         excluded: list[str] = []
         filters: list[Filter] = []
@@ -103,123 +109,136 @@ class SearchWords:
         words: list[str] = []
         notes: list[str] = []
         signs: set[str] = set()
-        for part in _PART.finditer(join_signs(typed.translate(_QUOTES))):
-            sign, key, quoted, bare = (group or "" for group in part.groups())
-            if key and (value := quoted.strip() or bare):
+        for token in _TOKEN_PATTERN.finditer(join_signs(typed.translate(_TO_ASCII_QUOTES))):
+            minus, key, quoted, unquoted = (group or "" for group in token.groups())
+            if key and (value := quoted.strip() or unquoted):
                 name = key.lower()
-                filters.append(IN_TEXT if name == IN_TEXT.name else Filter(name, value, bool(sign)))
+                filters.append(
+                    IN_TEXT if name == IN_TEXT.name else Filter(name, value, bool(minus))
+                )
                 continue
-            words.append(part[0])
-            phrase = tuple(words_of_term(quoted or bare)) if Term(quoted or bare).spellings else ()
-            if key or _OPERATOR.search(bare):
-                notes.append(_not_understood(part[0], phrase))
+            words.append(token[0])
+            phrase = (
+                tuple(words_of_term(quoted or unquoted))
+                if Term(quoted or unquoted).spellings
+                else ()
+            )
+            if key or _UNSUPPORTED_OPERATOR_PATTERN.search(unquoted):
+                notes.append(_describe_unknown_operator(token[0], phrase))
             if phrase:
-                (excluded if sign else phrases).append(quoted or bare)
-                is_open = not sign and not quoted and _may_go_on(Term(bare))
-            elif not sign:
-                signs |= signs_in(quoted or bare)
+                (excluded if minus else phrases).append(quoted or unquoted)
+                is_open = not minus and not quoted and _may_be_prefix(Term(unquoted))
+            elif not minus:
+                signs |= signs_in(quoted or unquoted)
         if max(len(phrases), len(excluded)) > MAX_PHRASES:
             notes.append(_("Only the first {} words were used.").format(MAX_PHRASES))
         is_open = is_open and len(phrases) <= MAX_PHRASES
-        wanted = " ".join(word for word in words if not word.startswith("-"))
+        required_text = " ".join(word for word in words if not word.startswith("-"))
         return cls(
             " ".join(words),
             [tuple(words_of_term(phrase)) for phrase in phrases[:MAX_PHRASES]],
             [tuple(words_of_term(phrase)) for phrase in excluded[:MAX_PHRASES]],
             is_open=is_open,
             notes=tuple(dict.fromkeys(notes)),
-            terms=_terms(phrases[:MAX_PHRASES], is_open=is_open),
-            excluded_terms=_terms(excluded[:MAX_PHRASES]),
-            whole=Term(wanted, is_open) if len(phrases) > 1 and '"' not in wanted else None,
+            terms=_build_terms(phrases[:MAX_PHRASES], is_open=is_open),
+            excluded_terms=_build_terms(excluded[:MAX_PHRASES]),
+            whole=Term(required_text, is_open)
+            if len(phrases) > 1 and '"' not in required_text
+            else None,
             signs=frozenset(signs),
         ).filtered(filters)
 
     @property
     def filters(self) -> Sequence[Filter]:
         """Every filter. Of several with the same name, an ad has to match one."""
-        named = (Filter(name, value) for name in FILTERS if (value := getattr(self, name)))
-        return (*self.more, *named)
+        from_fields = (Filter(name, value) for name in FILTERS if (value := getattr(self, name)))
+        return (*self.more, *from_fields)
 
     def filtered(self, filters: Sequence[Filter]) -> "SearchWords":
         """Return a search for the same words with these filters only."""
-        last = {one.name: one.value for one in filters if one.name in FILTERS and not one.excludes}
-        more = (one for one in filters if one.excludes or last.get(one.name) != one.value)
+        # The last positive filter of each name goes into its own field, and the rest into `more`.
+        last_values = {
+            item.name: item.value for item in filters if item.name in FILTERS and not item.excludes
+        }
+        others = (
+            item for item in filters if item.excludes or last_values.get(item.name) != item.value
+        )
         return replace(
             self,
-            domain=last.get("domain"),
-            advertiser=last.get("advertiser"),
-            country=last.get("country"),
-            more=tuple(dict.fromkeys(more)),
+            domain=last_values.get("domain"),
+            advertiser=last_values.get("advertiser"),
+            country=last_values.get("country"),
+            more=tuple(dict.fromkeys(others)),
         )
 
     def written(self, **filters: str | None) -> str:
-        """Return the search as people type it, with some filters changed."""
-        kept = [one for one in self.filters if one.excludes or one.name not in filters]
+        """Format the search as text. Keywords replace filters; `domain=None` removes that one."""
+        unchanged = [item for item in self.filters if item.excludes or item.name not in filters]
         changed = [Filter(name, value) for name, value in filters.items() if value]
-        written = map(str, self.filtered([*kept, *changed]).filters)
+        filter_texts = map(str, self.filtered([*unchanged, *changed]).filters)
         typed = self.typed + '"' * (self.typed.count('"') % 2)
-        return " ".join(filter(None, [typed, *written]))
+        return " ".join(filter(None, [typed, *filter_texts]))
 
     def is_in(self, folded: str) -> bool:
-        """Return whether one text has everything that is wanted."""
+        """Return whether a single normalised text matches the search."""
         return self.is_said_in([folded])
 
     def is_said_in(self, texts: Sequence[str]) -> bool:
-        """Return whether the texts of an ad have all that is wanted, and nothing that is not."""
+        """Return whether an ad's texts have all required terms and signs, and no excluded term."""
 
         def has(term: Term | None) -> bool:
             return term is not None and any(is_signed_in(term, text) for text in texts)
 
-        is_wanted = all(map(has, self.terms)) or has(self.whole)
+        has_terms = all(map(has, self.terms)) or has(self.whole)
         has_signs = not self.signs or self.signs <= signs_in(" ".join(texts))
-        return is_wanted and has_signs and not any(map(has, self.excluded_terms))
+        return has_terms and has_signs and not any(map(has, self.excluded_terms))
 
     @property
     def is_specific(self) -> bool:
-        """Whether it names something to look for, and not only what to leave out."""
+        """Whether there is a word, advertiser, domain or list to search for."""
         return bool(self.phrases or self.advertiser or self.domain) or self.listed is not None
 
     @property
     def expression(self) -> str:
-        """A `tsquery` for the ads that match for certain."""
+        """A `tsquery` for definite matches, whose text needs no further test."""
         if self.signs or any(signs_in(term.typed) for term in self.terms):
-            return _NOTHING
+            return _MATCH_NOTHING_TSQUERY
         unwanted = (f"!({possible(term)})" for term in self.excluded_terms)
         return " & ".join([*map(certain, self.terms), *unwanted])
 
     @property
     def wanted_words(self) -> str:
-        """A `tsquery` for the ads that may have what is wanted. An index alone can answer it."""
-        each = " & ".join(map(possible, self.terms))
-        return f"{each} | {possible(self.whole)}" if self.whole else each
+        """A `tsquery` for all possible matches, which the index alone can answer."""
+        all_terms = " & ".join(map(possible, self.terms))
+        return f"{all_terms} | {possible(self.whole)}" if self.whole else all_terms
 
     @property
     def unwanted_words(self) -> str:
-        """A `tsquery` for the ads that are left out for certain."""
+        """A `tsquery` for the ads that definitely contain an excluded term."""
         return " | ".join(
             f"({certain(term)})" for term in self.excluded_terms if not signs_in(term.typed)
         )
 
     @property
     def name(self) -> str:
-        """The words that a domain or an advertiser may be called."""
-        wanted = (part for part in self.typed.replace('"', " ").split() if part[0] != "-")
-        return " ".join(wanted)
+        """The words without quotes and exclusions, for searching domain and advertiser names."""
+        words = (word for word in self.typed.replace('"', " ").split() if word[0] != "-")
+        return " ".join(words)
 
     def find_in(self, text: str) -> Iterator[tuple[str, bool]]:
-        """Yield the parts of a text, each with whether it was searched for."""
+        """Split a text for highlighting: yield (segment, whether it matches a term)."""
         spans = [span for term in self.terms for span in term.spans_in(text)]
         if self.whole and not all(term.is_in(text) for term in self.terms):
             spans += self.whole.spans_in(text)
-        found = {0, len(text), *(place for span in spans for place in span)}
-        marked = {place for begin, end in spans for place in range(begin, end)}
-        for begin, end in pairwise(sorted(found)):
-            yield text[begin:end], begin in marked
+        boundaries = {0, len(text), *(offset for span in spans for offset in span)}
+        matched_offsets = {offset for begin, end in spans for offset in range(begin, end)}
+        for begin, end in pairwise(sorted(boundaries)):
+            yield text[begin:end], begin in matched_offsets
 
 
 @dataclass(frozen=True, slots=True)
 class ArchiveReference:
-    """Something of the archive that was pasted: IDs, or the address of one of its pages."""
+    """A pasted advertiser ID (`AR…`), ad ID (`CR…`) or URL from Google's ad archive."""
 
     advertiser_id: str | None = None
     creative_id: str | None = None
@@ -227,29 +246,34 @@ class ArchiveReference:
 
     @classmethod
     def parse(cls, typed: str) -> "ArchiveReference | None":
-        """Return what the text refers to, or None if it is nothing of the archive."""
-        found = [pattern.search(typed) for pattern in (_ADVERTISER, _CREATIVE)]
-        advertiser, creative = (match and match[0].upper() for match in found)
-        domain = _ARCHIVE_DOMAIN.search(typed)
+        """Extract the IDs and the domain, or return None if the text has none of them."""
+        matches = [
+            pattern.search(typed) for pattern in (_ADVERTISER_ID_PATTERN, _CREATIVE_ID_PATTERN)
+        ]
+        advertiser, creative = (match and match[0].upper() for match in matches)
+        domain = _ARCHIVE_URL_PATTERN.search(typed)
         if not (advertiser or creative or domain):
             return None
         return cls(advertiser, creative, domain and unquote(domain[1]))
 
 
-def _not_understood(typed: str, phrase: Phrase) -> str:
+def _describe_unknown_operator(typed: str, phrase: Phrase) -> str:
     if not phrase:
         return _("“{}” was not understood and was left out.").format(typed)
     note = _("“{}” was not understood as an operator and was taken as the text “{}”.")
     return note.format(typed, " ".join(phrase))
 
 
-def _terms(typed: Iterable[str], *, is_open: bool = False) -> Sequence[Term]:
-    """Return terms, of which only the last can be open."""
-    each = list(typed)
-    return tuple(Term(one, is_open and place == len(each)) for place, one in enumerate(each, 1))
+def _build_terms(typed: Iterable[str], *, is_open: bool = False) -> Sequence[Term]:
+    """Build a term from each text. With `is_open`, the last term also matches as a prefix."""
+    texts = list(typed)
+    return tuple(
+        Term(text, is_open and number == len(texts)) for number, text in enumerate(texts, 1)
+    )
 
 
-def _may_go_on(term: Term) -> bool:
+def _may_be_prefix(term: Term) -> bool:
+    """Allow prefix matching, except for short words, amounts ("20%") and unspaced scripts."""
     last = term.spellings[0].parts[-1]
     is_amount = last.isdigit() and signs_in(term.typed)
     return is_spaced(last) and len(last) >= MIN_BEGINNING and not is_amount

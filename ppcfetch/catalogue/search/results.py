@@ -1,4 +1,8 @@
-"""Everything that a search finds, and what is suggested while somebody types."""
+"""Run the site's search over stored domains, advertisers and ads, and provide autocompletion.
+
+The search views call this module. It combines the name search (`names`), the full-text search
+(`ads`) and "did you mean" corrections (`spelling`).
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -24,14 +28,14 @@ from ppcfetch.errors import InvalidDomain
 from ppcfetch.words import _
 
 NAMES = 10
-"""Domains and advertisers that a search lists."""
+"""A search lists at most this many domains, and as many advertisers."""
 MIN_LENGTH = 2
 SUGGESTED_DOMAINS, SUGGESTED_ADVERTISERS, SUGGESTED_ADS = 4, 2, 2
 FEW_MATCHES = 100
-"""Ads that are looked at for a suggestion."""
+"""Autocompletion picks its ads from at most this many matches."""
 
-_NAMES_COMPARED = 10
-_HOLDS = {
+_MAX_NAMES_COMPARED = 10
+_SELECT_EXISTS = {
     "domain": "SELECT EXISTS (SELECT FROM domains WHERE domain = :domain)",
     "advertiser": "SELECT EXISTS (SELECT FROM advertisers WHERE advertiser_id = :advertiser)",
     "ad": """
@@ -40,46 +44,48 @@ _HOLDS = {
         )
     """,
 }
-_ADVERTISER_OF = text("SELECT advertiser_id FROM ad_content WHERE creative_id = :creative LIMIT 1")
+_SELECT_AD_ADVERTISER = text(
+    "SELECT advertiser_id FROM ad_content WHERE creative_id = :creative LIMIT 1"
+)
 
 
 @dataclass(frozen=True, slots=True)
 class Results:
-    """What a search has found."""
+    """The contents of the search results page."""
 
     search: SearchWords
     domains: Sequence[DomainHit] = ()
     advertisers: Sequence[AdvertiserHit] = ()
     ads: AdHits = AdHits()  # noqa: RUF009 - frozen
     meant: Sequence[DomainHit] = ()
-    """Domains with a similar name."""
+    """Similarly spelled domains to offer if no domain matches."""
     rephrased: str | None = None
-    """The words with their spelling corrected, if nothing has them as they were typed."""
+    """The search with its spelling corrected, to offer if nothing matches."""
     notes: Sequence[str] = ()
-    """What was not understood, and why ads may be missing."""
+    """Messages for the user on input that was not understood, and on why ads may be missing."""
     coverage: tuple[int, int] | None = None
-    """Of how many ads the words are known, and how many there are; None if too many to count."""
+    """(Ads whose text is searchable, all ads) within the filters; None if too many to count."""
 
 
 @dataclass(frozen=True, slots=True)
 class Suggestions:
-    """What somebody may be looking for who has typed this."""
+    """The completions that are offered while a user types."""
 
     domains: Sequence[DomainHit] = ()
     advertisers: Sequence[AdvertiserHit] = ()
     ads: Sequence[StoredAd] = ()
-    """One for each wording."""
+    """One representative ad per distinct text."""
 
 
 def look_up_words(connection: Connection, search: SearchWords, count: int) -> Results:
-    """Return the same for a search that has been parsed."""
+    """Run a parsed search, returning matching domains, advertisers and up to `count` ads."""
     name = search.name
-    domains, advertisers = _named(connection, name, NAMES, NAMES)
+    domains, advertisers = _search_names(connection, name, NAMES, NAMES)
     ads = find_ads(connection, search, count)
-    meant = () if domains or " " in name else similar_domains(connection, name, 1)
+    similar = () if domains or " " in name else similar_domains(connection, name, 1)
     rephrased = None
-    if not (domains or advertisers or ads.count or meant or signs_in(search.typed)):
-        rephrased = _rephrased(connection, search)
+    if not (domains or advertisers or ads.count or similar or signs_in(search.typed)):
+        rephrased = _correct_search(connection, search)
     resolved = resolve_filters(connection, search)
     notes = [*search.notes, *resolved.notes]
     if search.is_specific:
@@ -93,76 +99,79 @@ def look_up_words(connection: Connection, search: SearchWords, count: int) -> Re
         [hit for hit in domains if resolved.allows("domain", hit.domain.name)],
         [hit for hit in advertisers if resolved.allows("advertiser", hit.advertiser_id)],
         ads,
-        meant,
+        similar,
         rephrased,
         notes,
         read_coverage(connection, resolved) if search.is_specific else None,
     )
 
 
-def _rephrased(connection: Connection, search: SearchWords) -> str | None:
-    """Return the search with its spelling corrected, and with all its operators."""
-    meant = corrected(connection, [word for phrase in search.phrases for word in phrase])
-    if meant is None:
+def _correct_search(connection: Connection, search: SearchWords) -> str | None:
+    """Return the search text with typos corrected and operators kept; None if nothing changes."""
+    correction = corrected(connection, [word for phrase in search.phrases for word in phrase])
+    if correction is None:
         return None
-    words = iter(meant.split())
-    parts = [_quoted([next(words) for _word in phrase]) for phrase in search.phrases]
-    parts += [f"-{_quoted(phrase)}" for phrase in search.excluded]
+    words = iter(correction.split())
+    parts = [_format_phrase([next(words) for _word in phrase]) for phrase in search.phrases]
+    parts += [f"-{_format_phrase(phrase)}" for phrase in search.excluded]
     return replace(search, typed=" ".join(parts)).written()
 
 
-def _quoted(phrase: Sequence[str]) -> str:
+def _format_phrase(phrase: Sequence[str]) -> str:
     return phrase[0] if len(phrase) == 1 else f'"{" ".join(phrase)}"'
 
 
 def suggest(connection: Connection, typed: str) -> Suggestions:
-    """Return the few most likely results."""
+    """Return the few likeliest results for a partly typed search."""
     search = SearchWords.parse(typed)
     name = "" if search.filters else typed  # no name contains a filter
-    named = _named(connection, name, SUGGESTED_DOMAINS, SUGGESTED_ADVERTISERS)
-    found = find_ads(connection, search, FEW_MATCHES, most=FEW_MATCHES)
-    return Suggestions(*named, [same.face for same in wordings(found.ads)[:SUGGESTED_ADS]])
+    name_hits = _search_names(connection, name, SUGGESTED_DOMAINS, SUGGESTED_ADVERTISERS)
+    ad_hits = find_ads(connection, search, FEW_MATCHES, most=FEW_MATCHES)
+    return Suggestions(*name_hits, [group.face for group in wordings(ad_hits.ads)[:SUGGESTED_ADS]])
 
 
 def meant_instead(connection: Connection, domain: DomainName) -> DomainHit | None:
-    """Return the domain with ads that was probably meant, None if this one was looked up before."""
-    if connection.scalar(text(_HOLDS["domain"]), {"domain": domain.name}):
+    """Return a similarly spelled domain with ads, if one exists and `domain` is not stored."""
+    if connection.scalar(text(_SELECT_EXISTS["domain"]), {"domain": domain.name}):
         return None
     return next(iter(similar_domains(connection, domain.unicode, 1)), None)
 
 
 def is_advertiser_name(connection: Connection, typed: str, domain: DomainName) -> bool:
-    """Return whether a domain that nobody has looked up is part of a name, such as Dr.Pizza."""
-    if connection.scalar(text(_HOLDS["domain"]), {"domain": domain.name}):
+    """Return whether an unknown domain is really a word of an advertiser's name, like Dr.Pizza."""
+    if connection.scalar(text(_SELECT_EXISTS["domain"]), {"domain": domain.name}):
         return False
     name = typed.strip().casefold()
-    hits = find_advertisers(connection, name, _NAMES_COMPARED)
+    hits = find_advertisers(connection, name, _MAX_NAMES_COMPARED)
     return any(name in (hit.name or "").casefold().replace(",", " ").split() for hit in hits)
 
 
 def resolve(connection: Connection, reference: ArchiveReference) -> ArchiveReference | None:
-    """Return the part of a reference to the archive that has a page here, None without one.
+    """Reduce pasted IDs or a URL from Google's ad archive to the most specific page on this site.
 
-    An ad is found without its advertiser if its preview was read.
+    Prefer a stored ad, then a stored advertiser, then the domain; otherwise return None. An ad's ID
+    alone is enough if its content has been downloaded.
     """
     advertiser, creative = reference.advertiser_id, reference.creative_id
     if creative and not advertiser:
-        advertiser = connection.scalar(_ADVERTISER_OF, {"creative": creative})
-    values = {"advertiser": advertiser, "creative": creative}
-    if creative and connection.scalar(text(_HOLDS["ad"]), values):
+        advertiser = connection.scalar(_SELECT_AD_ADVERTISER, {"creative": creative})
+    parameters = {"advertiser": advertiser, "creative": creative}
+    if creative and connection.scalar(text(_SELECT_EXISTS["ad"]), parameters):
         return ArchiveReference(advertiser, creative)
-    if advertiser and connection.scalar(text(_HOLDS["advertiser"]), values):
+    if advertiser and connection.scalar(text(_SELECT_EXISTS["advertiser"]), parameters):
         return ArchiveReference(advertiser)
     return ArchiveReference(domain=reference.domain) if reference.domain else None
 
 
-def _named(
-    connection: Connection, name: str, domains: int, advertisers: int
+def _search_names(
+    connection: Connection, name: str, max_domains: int, max_advertisers: int
 ) -> tuple[Sequence[DomainHit], Sequence[AdvertiserHit]]:
     if len(name) < MIN_LENGTH:
         return (), ()
     try:
-        part = DomainName.parse(name).unicode
+        domain_text = DomainName.parse(name).unicode
     except InvalidDomain:
-        part = name
-    return find_domains(connection, part, domains), find_advertisers(connection, name, advertisers)
+        domain_text = name
+    return find_domains(connection, domain_text, max_domains), find_advertisers(
+        connection, name, max_advertisers
+    )

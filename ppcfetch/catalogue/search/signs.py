@@ -1,36 +1,39 @@
-"""Percent and currency signs in a search. The index has none, so the texts themselves decide."""
+"""Match a search's percent and currency signs in ad text, since the full-text index omits them."""
 
 import re
 import unicodedata
 
 from ppcfetch.text.comparing.terms import Term
 
-_NEAR = 2
+_MAX_SIGN_DISTANCE = 2
 """A sign belongs to words if it is among this many characters before or after them."""
-_SAME = str.maketrans({"\N{ARABIC PERCENT SIGN}": "%"})
-_ALONE_AFTER_NUMBER = re.compile(r"(?<=\d)\s+([^\w\s])(?!\S)")
-_ALONE_BEFORE_WORD = re.compile(r"(?<!\S)([^\w\s])\s+(?=\w)(?!\w+:)")
+_EQUIVALENT_SIGNS = str.maketrans({"\N{ARABIC PERCENT SIGN}": "%"})
+_SIGN_AFTER_NUMBER_PATTERN = re.compile(r"(?<=\d)\s+([^\w\s])(?!\S)")
+_SIGN_BEFORE_WORD_PATTERN = re.compile(r"(?<!\S)([^\w\s])\s+(?=\w)(?!\w+:)")
 
 
 def signs_in(text: str) -> frozenset[str]:
-    """Return the percent and currency signs of a text, in their usual form."""
-    usual = unicodedata.normalize("NFKC", text).translate(_SAME)
-    return frozenset(one for one in usual if one == "%" or unicodedata.category(one) == "Sc")
+    """Return the percent and currency signs of a text, in normalised form."""
+    normalised = unicodedata.normalize("NFKC", text).translate(_EQUIVALENT_SIGNS)
+    return frozenset(
+        char for char in normalised if char == "%" or unicodedata.category(char) == "Sc"
+    )
 
 
 def join_signs(typed: str) -> str:
-    """Return a search without the space between a sign and its number or word: `21€`, `%off`."""
-    for pattern in (_ALONE_AFTER_NUMBER, _ALONE_BEFORE_WORD):
-        typed = pattern.sub(lambda found: found[1] if signs_in(found[1]) else found[0], typed)
+    """Attach lone signs to their number or word: `21 €` becomes `21€`, `% off` becomes `%off`."""
+    for pattern in (_SIGN_AFTER_NUMBER_PATTERN, _SIGN_BEFORE_WORD_PATTERN):
+        typed = pattern.sub(lambda match: match[1] if signs_in(match[1]) else match[0], typed)
     return typed
 
 
 def is_signed_in(term: Term, text: str) -> bool:
-    """Return whether a text has a term together with its signs, on whichever side."""
-    wanted = signs_in(term.typed)
-    if not wanted:
+    """Return whether a text has a term with its signs on either side: `21€` matches "€21"."""
+    required_signs = signs_in(term.typed)
+    if not required_signs:
         return term.is_in(text)
     return any(
-        wanted <= signs_in(text[max(0, begin - _NEAR) : end + _NEAR])
+        required_signs
+        <= signs_in(text[max(0, begin - _MAX_SIGN_DISTANCE) : end + _MAX_SIGN_DISTANCE])
         for begin, end in term.spans_in(text)
     )

@@ -1,4 +1,4 @@
-"""What was probably meant by a word that nothing has."""
+"""Correct typos in a search, using stored ad texts and advertiser names as the dictionary."""
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
@@ -10,19 +10,19 @@ from ppcfetch.text.comparing.index import words_of
 from ppcfetch.text.folding import distance
 
 MIN_LENGTH, MAX_LENGTH = 4, 30
-"""Other words are not corrected."""
+"""Only words whose length is in this range are corrected."""
 MAX_CORRECTED = 3
-"""Words of a search that are corrected at most."""
+"""Only this many words at the start of a search are corrected."""
 LOOKED_AT = 200
-"""Texts with a similar word that are looked at."""
+"""Each index scan samples at most this many texts."""
 LETTERS = "abcdefghijklmnopqrstuvwxyz0123456789"
 
-# An index alone answers both: ads by their words, names by the pieces of three letters in them.
-_SAYING = text("""
+# Both queries use an index: full text for ads, and trigrams (`pieces`) for names.
+_SELECT_AD_TEXTS = text("""
 SELECT concat_ws(' ', headline, description) FROM ad_content
 WHERE search @@ CAST(:words AS tsquery) LIMIT :count
 """)
-_NAMED = text("""
+_SELECT_ADVERTISER_NAMES = text("""
 SELECT found.name FROM unnest(CAST(:parts AS text[])) AS part
 CROSS JOIN LATERAL (
     SELECT name FROM advertisers WHERE pieces(coalesce(name, '')) @> ARRAY[part] LIMIT :count
@@ -31,21 +31,21 @@ CROSS JOIN LATERAL (
 
 
 def corrected(connection: Connection, words: Sequence[str]) -> str | None:
-    """Return the words with one wrong letter corrected in each; None if that is not possible.
+    """Correct up to one typo per word and join the words. Return None if nothing changes.
 
     Words that an ad or an advertiser has stay as they are.
     """
     with without_table_scans(connection):
-        meant = [_meant(connection, word) for word in words[:MAX_CORRECTED]]
-    meant += words[MAX_CORRECTED:]
-    return " ".join(meant) if meant != [*words] else None
+        corrections = [_correct_word(connection, word) for word in words[:MAX_CORRECTED]]
+    corrections += words[MAX_CORRECTED:]
+    return " ".join(corrections) if corrections != [*words] else None
 
 
 def misspelled(name: str, letters: str = LETTERS) -> Iterator[str]:
-    """Yield the name, and every other name from which one wrong letter leads to it."""
+    """Yield the name and every variant with one letter deleted, swapped, inserted or replaced."""
     yield name
-    for place in range(len(name) + 1):
-        before, after = name[:place], name[place:]
+    for index in range(len(name) + 1):
+        before, after = name[:index], name[index:]
         yield before + after[1:]
         yield before + after[1:2] + after[:1] + after[2:]
         for letter in letters:
@@ -53,14 +53,14 @@ def misspelled(name: str, letters: str = LETTERS) -> Iterator[str]:
             yield before + letter + after[1:]
 
 
-def _meant(connection: Connection, word: str) -> str:
-    """Return the most frequent word that differs in no more than a letter."""
+def _correct_word(connection: Connection, word: str) -> str:
+    """Return the word itself if it is in use, else the most frequent word one typo away, if any."""
     if not MIN_LENGTH <= len(word) <= MAX_LENGTH:
         return word
-    similar = " | ".join(f"'{one}'" for one in {*misspelled(word)})
-    saying = connection.scalars(_SAYING, {"words": similar, "count": LOOKED_AT}).all()
-    parts = {"parts": [word[:3], word[-3:]], "count": LOOKED_AT}
-    names = connection.scalars(_NAMED, parts).all()
-    found = Counter(one for said in (*saying, *names) for one in words_of(said))
-    close = [one for one in found if distance(one, word) <= 1]
-    return max(close, key=lambda one: (one == word, found[one], one), default=word)
+    tsquery = " | ".join(f"'{variant}'" for variant in {*misspelled(word)})
+    ad_texts = connection.scalars(_SELECT_AD_TEXTS, {"words": tsquery, "count": LOOKED_AT}).all()
+    parameters = {"parts": [word[:3], word[-3:]], "count": LOOKED_AT}
+    names = connection.scalars(_SELECT_ADVERTISER_NAMES, parameters).all()
+    frequency = Counter(token for sample in (*ad_texts, *names) for token in words_of(sample))
+    close = [token for token in frequency if distance(token, word) <= 1]
+    return max(close, key=lambda token: (token == word, frequency[token], token), default=word)
