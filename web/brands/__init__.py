@@ -1,1 +1,1 @@
-"""Guarding a brand: alerts, the case against a suspect, and evidence. Start at `alerts`."""
+"""Pages for brand protection: alerts, a suspect's ads, and evidence files. Start at `alerts`."""

@@ -1,4 +1,9 @@
-"""Brand alerts: their form, and the page where findings are reviewed."""
+"""Views for brand alerts: the settings form, and the page on which findings are reviewed.
+
+An alert searches for a domain's brand words, such as "Oak". Each advertiser or look-alike domain
+that uses one is a finding. A verdict says whether an advertiser is the domain's own account, a
+partner or somebody else; the first two may use the brand. See `ppcfetch.tracking.brands`.
+"""
 
 import re
 from collections import Counter
@@ -39,36 +44,39 @@ blueprint = Blueprint("brands", __name__, url_prefix="/brands")
 
 @blueprint.get("")
 def index() -> Response:
-    """List the person's alerts, or lead to the one for a typed domain."""
+    """List the user's alerts, or redirect to the alert for the submitted `domain`."""
     if typed := request.args.get("domain", "").strip():
         return redirect(url_for("brands.show", domain=DomainName.parse(typed).name))
-    user, read = require_user().id, services().catalogue.read
+    user_id, read = require_user().id, services().catalogue.read
+    # The number of companies that await review, by alert ID.
     counts = Counter(
-        alert for one in read(read_companies, user) for alert in {found.alert_id for found in one}
+        alert_id
+        for company in read(read_companies, user_id)
+        for alert_id in {suspect.alert_id for suspect in company}
     )
-    page = render_template("brands/index.html", alerts=read(read_alerts, user), counts=counts)
+    page = render_template("brands/index.html", alerts=read(read_alerts, user_id), counts=counts)
     return make_response(page)
 
 
 @blueprint.get("/<domain>")
 def show(domain: str) -> Response:
-    """List the findings with one review, or offer the form if there is no alert yet."""
-    name, read = DomainName.parse(domain), services().catalogue.read
-    if (alert := _alert(name)) is None:
-        return _form(name)
-    chosen = one_of(Review, request.args.get("review")) or Review.UNKNOWN
-    user = require_user().id
-    found = read(read_review, user, alert.id, chosen, page=rows.asked_page())
+    """List an alert's findings, filtered by review, or show the form if there is no alert yet."""
+    brand, read = DomainName.parse(domain), services().catalogue.read
+    if (alert := _find_alert(brand)) is None:
+        return _render_form(brand)
+    review_filter = one_of(Review, request.args.get("review")) or Review.UNKNOWN
+    user_id = require_user().id
+    findings = read(read_review, user_id, alert.id, review_filter, page=rows.asked_page())
     count_waiting()
     return make_response(
         render_template(
             "brands/findings.html",
             alert=alert,
-            found=found,
+            found=findings,
             answers=read(read_answers, alert.searches),
             is_following_up=read(is_following_up, alert.id),
-            is_sent=services().subscriptions.cover_brand(user, name),
-            chosen=chosen,
+            is_sent=services().subscriptions.cover_brand(user_id, brand),
+            chosen=review_filter,
             reviews=REVIEWS,
             max_advertisers=MAX_ADVERTISERS,
             max_checked=MAX_CHECKED,
@@ -79,56 +87,60 @@ def show(domain: str) -> Response:
 
 @blueprint.get("/<domain>/settings")
 def edit(domain: str) -> Response:
-    """Show the form."""
-    return _form(DomainName.parse(domain))
+    """Show an alert's settings form."""
+    return _render_form(DomainName.parse(domain))
 
 
 @blueprint.post("/<domain>/settings")
 def save(domain: str) -> Response:
-    """Create or change the alert. A refused form keeps what was typed."""
-    name, user = DomainName.parse(domain), require_user().id
-    accounts = services().catalogue.read(read_accounts, name, user)
+    """Create or update an alert. On invalid input, show the form again with the user's entries."""
+    brand, user_id = DomainName.parse(domain), require_user().id
+    accounts = services().catalogue.read(read_accounts, brand, user_id)
     try:
-        _alerts().save(user, name, request.form.get("words", ""), _verdicts(accounts))
-        if "mail" in request.form and _offers_mail(name):
-            services().subscriptions.add(user, Choice(rhythm=Rhythm.AT_ONCE))
-    except (NotAllowedNow, InvalidAdvertiser) as refused:
-        return _form(name, str(refused))
-    return _done(url_for("brands.show", domain=name.name), _("Saved."))
+        _alert_store().save(
+            user_id, brand, request.form.get("words", ""), _submitted_verdicts(accounts)
+        )
+        if "mail" in request.form and _offers_mail(brand):
+            services().subscriptions.add(user_id, Choice(rhythm=Rhythm.AT_ONCE))
+    except (NotAllowedNow, InvalidAdvertiser) as error:
+        return _render_form(brand, str(error))
+    return _redirect_with_note(url_for("brands.show", domain=brand.name), _("Saved."))
 
 
 @blueprint.post("/<domain>/reviews")
 def review(domain: str) -> Response:
-    """Store one review of the selected findings."""
-    name, said = DomainName.parse(domain), one_of(Review, request.form.get("review"))
+    """Give all selected findings the submitted review."""
+    brand, new_review = DomainName.parse(domain), one_of(Review, request.form.get("review"))
     selected = set(request.form.getlist("finding"))
-    if said is None or len(selected) > PAGE:
+    if new_review is None or len(selected) > PAGE:
         raise BadRequest
-    _alerts().review(require_user().id, name, list(map(parse_target, selected)), said)
-    shown, page = request.args.get("review"), request.args.get("page")
-    saved = plural(len(selected), "{} finding was marked.", "{} findings were marked.")
-    return _done(
-        url_for("brands.show", domain=name.name, review=shown, page=page),
-        saved if selected else _("Select at least one finding first."),
+    _alert_store().review(require_user().id, brand, list(map(parse_target, selected)), new_review)
+    review_filter, page = request.args.get("review"), request.args.get("page")
+    message = plural(len(selected), "{} finding was marked.", "{} findings were marked.")
+    return _redirect_with_note(
+        url_for("brands.show", domain=brand.name, review=review_filter, page=page),
+        message if selected else _("Select at least one finding first."),
     )
 
 
 @blueprint.post("/<domain>/delete")
 def delete(domain: str) -> Response:
     """Delete the alert."""
-    _alerts().delete(require_user().id, DomainName.parse(domain))
-    return _done(url_for("brands.index"), _("Deleted."))
+    _alert_store().delete(require_user().id, DomainName.parse(domain))
+    return _redirect_with_note(url_for("brands.index"), _("Deleted."))
 
 
-def _form(domain: DomainName, problem: str | None = None) -> Response:
-    alert = _alert(domain)
+def _render_form(domain: DomainName, problem: str | None = None) -> Response:
+    alert = _find_alert(domain)
     alert = alert if alert and alert.is_own else None
     accounts = services().catalogue.read(read_accounts, domain, require_user().id)
-    words = ", ".join(alert.words) if alert else _first_guess(domain)
+    words = ", ".join(alert.words) if alert else _suggest_brand_word(domain)
+    # A new alert also pre-ticks the accounts that already count as own or as partners.
     allowed = [
-        one.advertiser_id
-        for one in accounts
-        if one.is_allowed or (alert is None and one.seen_as in {Verdict.OWN, Verdict.PARTNER})
+        account.advertiser_id
+        for account in accounts
+        if account.is_allowed
+        or (alert is None and account.seen_as in {Verdict.OWN, Verdict.PARTNER})
     ]
     page = render_template(
         "brands/form.html",
@@ -146,43 +158,49 @@ def _form(domain: DomainName, problem: str | None = None) -> Response:
     return make_response(page, HTTPStatus.UNPROCESSABLE_ENTITY if problem else HTTPStatus.OK)
 
 
-def _first_guess(domain: DomainName) -> str:
-    """Return the first word of a domain if that can stand alone, or else all of them."""
+def _suggest_brand_word(domain: DomainName) -> str:
+    """Return a domain's first word if it is long enough to be distinctive, else all its words."""
     words = domain.unicode.partition(".")[0].title().split("-")
     return words[0] if len(words[0]) > DISTINCTIVE else " ".join(words)
 
 
-def _verdicts(accounts: Sequence[Account]) -> Mapping[str, Verdict | None]:
-    """Return the verdicts that the form changes. Raises: InvalidAdvertiser, NotAllowedNow."""
-    typed = re.findall(r"[^\s,;]+", request.form.get("accounts", ""))
-    if len(typed) > MAX_OFFERED:
+def _submitted_verdicts(accounts: Sequence[Account]) -> Mapping[str, Verdict | None]:
+    """Return the form's verdicts by advertiser ID, with None for an account that was unticked.
+
+    Raises: InvalidAdvertiser, NotAllowedNow.
+    """
+    typed_ids = re.findall(r"[^\s,;]+", request.form.get("accounts", ""))
+    if len(typed_ids) > MAX_OFFERED:
         raise NotAllowedNow(_("Please add at most {} accounts at once.").format(MAX_OFFERED))
     changes: dict[str, Verdict | None] = {}
-    for one in accounts:
-        if one.advertiser_id in request.form.getlist("allowed"):
-            changes[one.advertiser_id] = one.verdict if one.is_allowed else one.if_allowed
-        elif one.is_allowed and one.advertiser_id in request.form.getlist("was_allowed"):
-            changes[one.advertiser_id] = None
-    for added in map(parse_advertiser, typed):
-        changes[added.name] = changes.get(added.name) or Verdict.PARTNER
+    for account in accounts:
+        if account.advertiser_id in request.form.getlist("allowed"):
+            changes[account.advertiser_id] = (
+                account.verdict if account.is_allowed else account.if_allowed
+            )
+        elif account.is_allowed and account.advertiser_id in request.form.getlist("was_allowed"):
+            changes[account.advertiser_id] = None
+    for advertiser in map(parse_advertiser, typed_ids):
+        changes[advertiser.name] = changes.get(advertiser.name) or Verdict.PARTNER
     return changes
 
 
 def _offers_mail(domain: DomainName) -> bool:
+    """Return whether the site sends mail and none of the user's subscriptions covers the brand."""
     return site().sends_mail and not services().subscriptions.cover_brand(require_user().id, domain)
 
 
-def _alert(domain: DomainName) -> Alert | None:
+def _find_alert(domain: DomainName) -> Alert | None:
     return next(iter(services().catalogue.read(read_alerts, require_user().id, domain)), None)
 
 
-def _alerts() -> Alerts:
+def _alert_store() -> Alerts:
     if (alerts := services().alerts) is None:
         raise NotFound("this site has no brand alerts")
     return alerts
 
 
-def _done(address: str, words: str) -> Response:
-    response = redirect(address, HTTPStatus.SEE_OTHER)
-    leave_note(response, Note(words))
+def _redirect_with_note(url: str, message: str) -> Response:
+    response = redirect(url, HTTPStatus.SEE_OTHER)
+    leave_note(response, Note(message))
     return response

@@ -1,4 +1,8 @@
-"""The case against a suspect of a brand alert: its ads, the review, and the evidence."""
+"""Views for a case: the page that shows the ads of one suspect of a brand alert.
+
+A suspect is an advertiser or a look-alike domain that uses a brand word. On this page the user
+reviews the suspect, and downloads its ads as a ZIP file of evidence.
+"""
 
 from http import HTTPStatus
 
@@ -31,29 +35,31 @@ blueprint = Blueprint("cases", __name__, url_prefix="/brands/<domain>/suspects/<
 
 @blueprint.get("")
 def show(domain: str, suspect: str) -> Response:
-    """List the ads of a case. A domain with a single payer leads to that payer's case."""
-    case, read = _case(domain, suspect), services().catalogue.read
-    payers = {} if case.suspect.advertiser_id else read(read_payers_of, case.suspect)
-    if len(payers) == 1:
-        return redirect(url_for("cases.show", domain=case.brand.name, suspect=next(iter(payers))))
-    pages = max(1, -(-len(case.ads) // PAGE))
-    page = min(max(1, request.args.get("page", 1, type=int)), pages)
+    """List a case's ads. A domain with a single advertiser redirects to that advertiser's case."""
+    case, read = _require_case(domain, suspect), services().catalogue.read
+    advertisers = {} if case.suspect.advertiser_id else read(read_payers_of, case.suspect)
+    if len(advertisers) == 1:
+        return redirect(
+            url_for("cases.show", domain=case.brand.name, suspect=next(iter(advertisers)))
+        )
+    page_count = max(1, -(-len(case.ads) // PAGE))
+    page = min(max(1, request.args.get("page", 1, type=int)), page_count)
 
-    def mark_words(text: str | None, longest: int = MAX_TEXT_LENGTH) -> Markup:
+    def highlight_brand(text: str | None, longest: int = MAX_TEXT_LENGTH) -> Markup:
         return marked(find_brand(ad_text(text, longest), case.words))
 
     html = render_template(
         "brands/case.html",
         case=case,
-        payers=payers,
-        twins=read(read_twins, [case.suspect.name, *payers]),
+        payers=advertisers,
+        twins=read(read_twins, [case.suspect.name, *advertisers]),
         profile=read(read_profiles, [case.suspect.name]).get(case.suspect.name),
         exhibits=read(read_exhibits, case, case.ads[(page - 1) * PAGE : page * PAGE]),
         page=page,
-        pages=pages,
+        pages=page_count,
         reviews=REVIEWS,
         max_ads=MAX_ADS,
-        ad_text=mark_words,  # the cards show their words with it
+        ad_text=highlight_brand,  # The ad cards render their text with this function.
         **(evidence.gaps_of(case.suspect.name, case.ads) if case.ads else {}),
     )
     return make_response(html)
@@ -61,45 +67,46 @@ def show(domain: str, suspect: str) -> Response:
 
 @blueprint.get("/evidence.zip")
 def download(domain: str, suspect: str) -> Response:
-    """Send the ads of a case, and no others."""
-    case = _case(domain, suspect)
+    """Send the evidence ZIP with only the ads of this case."""
+    case = _require_case(domain, suspect)
     if not case.suspect.advertiser_id or not case.ads:
-        return redirect(_address(case))
-    choice = Choice(case.ads, case.words, [one.unicode for one in case.look_alikes])
-    return evidence.download(case.suspect.name, choice=choice)
+        return redirect(_case_url(case))
+    case_ads = Choice(case.ads, case.words, [look_alike.unicode for look_alike in case.look_alikes])
+    return evidence.download(case.suspect.name, choice=case_ads)
 
 
 @blueprint.post("/evidence")
 def complete(domain: str, suspect: str) -> Response:
-    """Have what the ads of a case lack read."""
-    case = _case(domain, suspect)
-    g.back = _address(case)
+    """Request the text, pictures and countries that are still missing from a case's ads."""
+    case = _require_case(domain, suspect)
+    g.back = _case_url(case)
     evidence.request_missing(case.suspect.name, case.ads)
     return redirect(g.back, HTTPStatus.SEE_OTHER)
 
 
 @blueprint.post("/review")
 def review(domain: str, suspect: str) -> Response:
-    """Mark a suspect together with its look-alike domains."""
-    case, said = _case(domain, suspect), one_of(Review, request.form.get("review"))
-    alerts, user = services().alerts, require_user().id
-    if said is None or alerts is None:
+    """Store the submitted review for a suspect and its look-alike domains."""
+    case, answer = _require_case(domain, suspect), one_of(Review, request.form.get("review"))
+    alerts, user_id = services().alerts, require_user().id
+    if answer is None or alerts is None:
         raise BadRequest
-    alerts.review(user, case.brand, case.findings, said)
+    alerts.review(user_id, case.brand, case.findings, answer)
+    # An advertiser that only pays for a look-alike has no finding, so store its verdict directly.
     if case.suspect not in case.findings:
-        services().verdicts.change(case.brand, case.suspect.name, said.verdict, user)
-    response = redirect(_address(case), HTTPStatus.SEE_OTHER)
+        services().verdicts.change(case.brand, case.suspect.name, answer.verdict, user_id)
+    response = redirect(_case_url(case), HTTPStatus.SEE_OTHER)
     leave_note(response, Note(_("Saved.")))
     return response
 
 
-def _case(domain: str, suspect: str) -> Case:
-    """Return a case of the signed-in person. Raises: InvalidDomain, NotFound."""
+def _require_case(domain: str, suspect: str) -> Case:
+    """Return a case from the signed-in user's alerts. Raises: InvalidDomain, NotFound."""
     if services().alerts is None:
         raise NotFound("this site has no brand alerts")
     brand, target = DomainName.parse(domain), parse_target(suspect)
     return services().catalogue.read(read_case, require_user().id, brand, target)
 
 
-def _address(case: Case) -> str:
+def _case_url(case: Case) -> str:
     return url_for("cases.show", domain=case.brand.name, suspect=case.suspect.name)

@@ -1,4 +1,8 @@
-"""Download the evidence of an ad or an advertiser, and have what it lacks read first."""
+"""Views for downloading evidence: a ZIP file with one stored ad, or with an advertiser's ads.
+
+Before downloading, a user can see the gaps (ads whose text, picture or countries are not stored
+yet) and ask the workers to fill them. `web.brands.cases` reuses this for a selection of ads.
+"""
 
 from collections.abc import Mapping, Sequence
 from contextlib import ExitStack, closing
@@ -35,49 +39,49 @@ from web.inbox.selection import whole_number
 from web.rendering.costs import allowance_left
 
 MAX_ADS = 50_000
-"""In a download. The command has no limit."""
+"""A download contains at most this many ads. The command `ppcfetch evidence` has no limit."""
 
 blueprint = Blueprint("evidence", __name__)
 
-_free = BoundedSemaphore(2)
-"""Downloads at once in a process. Each takes a thread, and its size in temporary space."""
+_download_slots = BoundedSemaphore(2)
+"""Limits concurrent downloads per process. Each takes a thread, and its size in temporary space."""
 
 
 @blueprint.get("/advertisers/<advertiser_id>/evidence.zip")
 def of_advertiser(advertiser_id: str) -> Response:
-    """Send all stored ads of an advertiser."""
-    return download(_subject(advertiser_id).advertiser_id)
+    """Send the ZIP with all stored ads of an advertiser."""
+    return download(_require_downloadable(advertiser_id).advertiser_id)
 
 
 @blueprint.get("/ads/<advertiser_id>/<creative_id>/evidence.zip")
 def of_ad(advertiser_id: str, creative_id: str) -> Response:
-    """Send one ad."""
+    """Send the ZIP with a single ad."""
     return download(advertiser_id, creative_id)
 
 
 @blueprint.get("/advertisers/<advertiser_id>/evidence")
 def prepare(advertiser_id: str) -> str:
     """Show what the evidence of an advertiser still lacks."""
-    subject = _subject(advertiser_id)
+    subject = _require_downloadable(advertiser_id)
     return render_template("brands/evidence.html", subject=subject, **gaps_of(advertiser_id))
 
 
 @blueprint.post("/advertisers/<advertiser_id>/evidence")
 def complete(advertiser_id: str) -> Answer:
-    """Have what the ads of an advertiser lack read."""
+    """Request the data that is still missing from an advertiser's ads."""
     g.back = url_for("evidence.prepare", advertiser_id=advertiser_id)
-    request_missing(_subject(advertiser_id).advertiser_id)
+    request_missing(_require_downloadable(advertiser_id).advertiser_id)
     return redirect(g.back, HTTPStatus.SEE_OTHER)
 
 
 def gaps_of(advertiser_id: str, ads: Sequence[str] | None = None) -> Mapping[str, object]:
-    """Return what `brands/gaps.html` says about some ads of an advertiser, or all."""
+    """Return the template context of `brands/gaps.html` for the given ad IDs, by default all."""
     read = services().catalogue.read
-    gaps = _gaps(advertiser_id, ads)
-    count = len(gaps.next_countries)
+    gaps = _read_capped_gaps(advertiser_id, ads)
+    ad_count = len(gaps.next_countries)
     return {
         "gaps": gaps,
-        "price": describe_price(count, max(with_margin(count), read(read_ordinary_searches))),
+        "price": describe_price(ad_count, max(with_margin(ad_count), read(read_ordinary_searches))),
         "keeping": read(read_keeping, advertiser_id, require_user().id),
         "max_kept": MAX_KEPT,
         "at_once": DETAILS_AT_ONCE,
@@ -85,45 +89,49 @@ def gaps_of(advertiser_id: str, ads: Sequence[str] | None = None) -> Mapping[str
 
 
 def request_missing(advertiser_id: str, ads: Sequence[str] | None = None) -> None:
-    """Have words, pictures and countries read, or `what` the form names. Raises: NotAllowedNow."""
-    gaps, what = _gaps(advertiser_id, ads), request.form.get("what")
-    if what == "countries":
+    """Request the missing text, pictures and countries of ads. Raises: NotAllowedNow.
+
+    The form field `what` can restrict this to "ads" (text and pictures) or to "countries".
+    """
+    gaps, scope = _read_capped_gaps(advertiser_id, ads), request.form.get("what")
+    if scope == "countries":
         require_feature(Feature.DETAILS)
-    if (shown := whole_number(request.form.get("priced_ads"))) is not None:
-        gaps = replace(gaps, next_countries=gaps.next_countries[:shown])
-    content, person = services().content, require_user().id
+    # Never request more than the number of ads whose cost the page showed.
+    if (priced_count := whole_number(request.form.get("priced_ads"))) is not None:
+        gaps = replace(gaps, next_countries=gaps.next_countries[:priced_count])
+    content, user_id = services().content, require_user().id
     try:
-        if what != "countries":
-            request_unread(gaps, content, person)
-    finally:  # They have different limits, so the refusal of one does not hold back the other.
-        if what != "ads":
-            request_countries(gaps, content, person, site().pages_per_day)
+        if scope != "countries":
+            request_unread(gaps, content, user_id)
+    finally:  # The two requests have separate limits, so refusing one must not block the other.
+        if scope != "ads":
+            request_countries(gaps, content, user_id, site().pages_per_day)
 
 
-def _gaps(advertiser_id: str, ads: Sequence[str] | None) -> Gaps:
-    """Return what some ads lack, and what of that the source and the allowance can give next."""
+def _read_capped_gaps(advertiser_id: str, ads: Sequence[str] | None) -> Gaps:
+    """Return the ads' gaps, capping country requests by data source and the user's allowance."""
     read, source = services().catalogue.read, site().source
-    gaps, most = read(read_gaps, advertiser_id, ads), None
+    gaps, limit = read(read_gaps, advertiser_id, ads), None
     if not source.offers(Feature.DETAILS):
-        most = 0
+        limit = 0
     elif source.is_billed:
-        # With none left, the request is refused with the reason.
-        most = allowance_left(read(read_ordinary_searches)) or None
-    return replace(gaps, next_countries=gaps.next_countries[:most])
+        # An exhausted allowance sets no cap, so that the request is refused with an explanation.
+        limit = allowance_left(read(read_ordinary_searches)) or None
+    return replace(gaps, next_countries=gaps.next_countries[:limit])
 
 
-def _subject(advertiser_id: str) -> Subject:
-    """Return an advertiser that is small enough. Raises: NotFound, NotAllowedNow."""
+def _require_downloadable(advertiser_id: str) -> Subject:
+    """Return the advertiser, if it has at most `MAX_ADS` ads. Raises: NotFound, NotAllowedNow."""
     read = services().catalogue.read
     if read(count_at_least, advertiser_id) <= MAX_ADS:
         subject = read(read_subject, advertiser_id, None)
         if subject.ads <= MAX_ADS:
             return subject
-    sentence = _(
+    message = _(
         "This advertiser has more than {} ads, too many for one download. Download the evidence"
         " of single ads, or ask an operator to run “ppcfetch evidence”."
     )
-    raise NotAllowedNow(sentence.format(number(MAX_ADS)))
+    raise NotAllowedNow(message.format(number(MAX_ADS)))
 
 
 def download(
@@ -133,16 +141,17 @@ def download(
     write = services().write_evidence
     if write is None:
         raise NotAllowedNow(_("This site offers no evidence."))
-    if not _free.acquire(blocking=False):
+    if not _download_slots.acquire(blocking=False):
         raise NotAllowedNow(_("Other downloads are running. Please try again in a minute."))
     with ExitStack() as stack:
-        stack.callback(_free.release)
+        stack.callback(_download_slots.release)
         archive = site().archive_site or PUBLIC_ARCHIVE
-        written = write(
+        zip_stream = write(
             advertiser_id, creative_id, archive=archive, invented=site().invented, choice=choice
         )
-        parts = stack.enter_context(closing(spooled(written)))
-        response = Response(chain([next(parts)], parts), mimetype="application/zip")
+        chunks = stack.enter_context(closing(spooled(zip_stream)))
+        # Take the first chunk now, so that an early error is raised before the response starts.
+        response = Response(chain([next(chunks)], chunks), mimetype="application/zip")
         response.call_on_close(stack.pop_all().close)
     kind = "case" if choice else "evidence"
     name = secure_filename(f"{kind}-{creative_id or advertiser_id}-{datetime.now(UTC):%F}.zip")

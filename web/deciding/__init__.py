@@ -1,6 +1,6 @@
-"""The row for deciding, which the inbox, a list's review and the findings of an alert share.
+"""The review row, in which a user classifies a company, say as a partner or as somebody else.
 
-Start at `rows`.
+The inbox, a list's review page and a brand alert's findings all show these rows. Start at `rows`.
 """
 
 from flask import Blueprint

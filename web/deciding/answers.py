@@ -1,4 +1,8 @@
-"""Store what a person says of one row, or of the selected ones."""
+"""The view that stores a user's answer, such as "partner", for one or several review rows.
+
+A row is about one company, and sends space-separated keys of the form `kind/domain/target`. The
+kind is `finding` if the target uses the domain's brand, and `payer` if it advertises the domain.
+"""
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
@@ -28,55 +32,55 @@ _Keys = Sequence[tuple[DomainName, str]]
 
 @blueprint.post("/decisions")
 def decide() -> Response:
-    """Store the answer. A row's button sends it before the row's keys as `only`."""
-    said, rows = request.form.get("answer"), request.form.getlist("row")
+    """Store the answer for the ticked rows, or for one row sent as `only="<answer> <keys>"`."""
+    raw_answer, rows = request.form.get("answer"), request.form.getlist("row")
     if "only" in request.form:
-        said, _space, keys = request.form["only"].partition(" ")
+        raw_answer, _space, keys = request.form["only"].partition(" ")
         rows = [keys]
-    answer, chosen = one_of(Review, said), _parse(rows)
-    if answer is None or (answer is Review.UNRELATED and chosen[PAYER]):
+    answer, keys_by_kind = one_of(Review, raw_answer), _parse_keys(rows)
+    if answer is None or (answer is Review.UNRELATED and keys_by_kind[PAYER]):
         raise BadRequest(_("Choose one of the verdicts that the page offers."))
-    _review(chosen[FINDING], answer)
-    _judge(chosen[PAYER], answer)
+    _store_reviews(keys_by_kind[FINDING], answer)
+    _store_verdicts(keys_by_kind[PAYER], answer)
     if is_in_place():
         return Response(status=HTTPStatus.NO_CONTENT)
-    back = safe_path(request.form.get("next"), url_for("pages.home"))
-    response = redirect(back, HTTPStatus.SEE_OTHER)
+    next_url = safe_path(request.form.get("next"), url_for("pages.home"))
+    response = redirect(next_url, HTTPStatus.SEE_OTHER)
     marked = plural(len(rows), "{} company was marked", "{} companies were marked")
     note = f"{marked} “{REVIEWS[answer]}”." if rows else _("Select at least one company first.")
     leave_note(response, Note(note))
     return response
 
 
-def _parse(rows: Iterable[str]) -> Mapping[str, _Keys]:
-    """Return the keys of each kind. Raises: BadRequest, InvalidDomain."""
+def _parse_keys(rows: Iterable[str]) -> Mapping[str, _Keys]:
+    """Return the rows' (domain, target) pairs by kind. Raises: BadRequest, InvalidDomain."""
     keys = {tuple(key.split("/")) for row in rows for key in row.replace("\0", "").split()}
-    chosen: dict[str, list[tuple[DomainName, str]]] = {FINDING: [], PAYER: []}
+    keys_by_kind: dict[str, list[tuple[DomainName, str]]] = {FINDING: [], PAYER: []}
     if len(keys) > MAX_KEYS:
         raise BadRequest(_("Choose a verdict for at most {} advertisers.").format(PAGE))
-    for kind, *named in sorted(keys):
-        match named:
-            case [domain, target] if kind in chosen:
-                chosen[kind].append((DomainName.parse(domain), target))
+    for kind, *parts in sorted(keys):
+        match parts:
+            case [domain, target] if kind in keys_by_kind:
+                keys_by_kind[kind].append((DomainName.parse(domain), target))
             case _other:
                 raise BadRequest(_("The form does not name an advertiser and a domain."))
-    return chosen
+    return keys_by_kind
 
 
-def _review(findings: _Keys, answer: Review) -> None:
-    targets = defaultdict(list)
+def _store_reviews(findings: _Keys, answer: Review) -> None:
+    suspects_by_brand = defaultdict(list)
     for brand, target in findings:
-        targets[brand].append(parse_target(target))
-    for brand, own in targets.items():
+        suspects_by_brand[brand].append(parse_target(target))
+    for brand, suspects in suspects_by_brand.items():
         if (alerts := services().alerts) is None:
             raise NotFound("this site has no brand alerts")
-        alerts.review(require_user().id, brand, own, answer)
+        alerts.review(require_user().id, brand, suspects, answer)
 
 
-def _judge(payers: _Keys, answer: Review) -> None:
-    user = require_user().id
+def _store_verdicts(advertisers: _Keys, answer: Review) -> None:
+    user_id = require_user().id
     if answer.verdict:
-        services().verdicts.set_all(payers, answer.verdict, user)
+        services().verdicts.set_all(advertisers, answer.verdict, user_id)
         return
-    for domain, advertiser_id in payers:
-        services().verdicts.remove(domain, advertiser_id, user)
+    for domain, advertiser_id in advertisers:
+        services().verdicts.remove(domain, advertiser_id, user_id)

@@ -1,4 +1,8 @@
-"""What the template of a row needs beside the `Decision` itself."""
+"""Template and request helpers for review rows, in which a user classifies a company.
+
+A row shows a `Decision`: one company, with a `Question` for each of the user's domains that the
+company advertises (as a "payer") or whose brand it uses (a "finding" of a brand alert).
+"""
 
 from collections.abc import Iterable, Mapping
 
@@ -23,32 +27,39 @@ REVIEWS = {
 
 
 def keys_of(questions: Iterable[Question]) -> str:
-    """Return how a form names what these questions are about, each as kind/domain/target."""
+    """Return the form value for questions: space-separated keys like `kind/domain/target`."""
     keys = []
-    for one in questions:
-        keys += [f"{FINDING}/{one.domain.name}/{found.target.name}" for found in one.findings]
-        if one.payer:
-            keys.append(f"{PAYER}/{one.domain.name}/{one.payer.advertiser_id}")
+    for question in questions:
+        keys += [
+            f"{FINDING}/{question.domain.name}/{finding.target.name}"
+            for finding in question.findings
+        ]
+        if question.payer:
+            keys.append(f"{PAYER}/{question.domain.name}/{question.payer.advertiser_id}")
     return " ".join(keys)
 
 
 def reason_of(payer: Payer) -> str:
-    """Return what the archive shows of an advertiser that is for review."""
+    """Describe what the ad archive shows about an advertiser that awaits review."""
     return evidence_of(payer, None, with_others=False)
 
 
 def answers_to(rows: Iterable[Decision]) -> Mapping[Review, str]:
-    """Return what can be said of some rows. Who pays for ads to a domain is never unrelated."""
+    """Return the possible answers with their labels. A domain's advertiser is never "unrelated"."""
     questions = [question for row in rows for question in row.questions]
-    are_findings = not any(question.payer for question in questions)
-    return {key: one for key, one in REVIEWS.items() if are_findings or key is not Review.UNRELATED}
+    only_findings = not any(question.payer for question in questions)
+    return {
+        review: label
+        for review, label in REVIEWS.items()
+        if only_findings or review is not Review.UNRELATED
+    }
 
 
 def is_in_place() -> bool:
-    """Return whether an open page is asking, to change its rows in place."""
+    """Return whether htmx sent the request, to update the rows of an open page in place."""
     return "HX-Request" in request.headers
 
 
 def asked_page() -> int:
-    """Return the page in the address. What reads it keeps it within bounds."""
+    """Return the page number in the query string. The caller must keep it within bounds."""
     return request.args.get("page", 1, type=int)

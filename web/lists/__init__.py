@@ -1,4 +1,4 @@
-"""Lists of domains: the pages, and the forms that change them. Start at `show`."""
+"""The pages that show users' domain lists, and the forms that change them. Start at `show`."""
 
 from flask import Blueprint
 

@@ -1,4 +1,8 @@
-"""The bar above a list: how much of it is checked, how long the rest takes, and one button."""
+"""Build the progress bar above a domain list: how many domains are checked, and the time left.
+
+A check fetches a domain's ads from the ad archive. The text and pictures of those ads are read
+afterwards; the ads that still wait for this are the backlog. `web.lists.show` renders the bar.
+"""
 
 from dataclasses import dataclass
 from datetime import timedelta
@@ -14,29 +18,29 @@ from ppcfetch.words import _, ago, number, plural, roughly
 from web.rendering.costs import describe_hourly_limit, describe_shortfall
 
 MIN_ENDED = 5
-"""Checks that must have ended for a pace."""
+"""The time left is estimated only once this many checks have ended recently."""
 FASTER, SLOWER = 0.8, 1.4
-"""How far the rest may differ from the present pace."""
+"""These factors turn the estimated time left into a range."""
 HOUR = 60
 STEP = 5
-"""Minutes. Longer estimates are rounded to them."""
-_NOTHING = Backlog()
+"""Longer estimates are rounded to a multiple of this many minutes."""
+_EMPTY_BACKLOG = Backlog()
 
 
 @dataclass(frozen=True, slots=True)
 class ListBar:
-    """What the bar says. Sentences are empty where there is nothing to say."""
+    """The sentences and domain counts that the progress bar shows. Either sentence may be empty."""
 
     headline: str
     detail: str
     total: int
     done: int
-    """Domains that nobody is checking."""
+    """Domains with no check in progress."""
     read: int
-    """Domains with numbers."""
+    """Domains with at least one complete check."""
     failed: int
     outdated: int
-    """Domains that are to be checked, because they were never read or are too old."""
+    """Domains that are due for a check, because they have no complete one or it is too old."""
     unread_ads: int = 0
 
     @property
@@ -46,60 +50,63 @@ class ListBar:
 
     @property
     def version(self) -> str:
-        """A text that changes with what the bar shows."""
+        """A fingerprint of the bar's content, which a polling page sends back to detect changes."""
         return f"{self.total}.{self.done}.{self.read}.{self.failed}.{crc32(self.detail.encode())}"
 
 
 def bar_of(
     found: ListRows | Totals,
     window: timedelta,
-    backlog: Backlog = _NOTHING,
+    backlog: Backlog = _EMPTY_BACKLOG,
     pace: Pace | None = None,
     *,
     forecast: timedelta | None = None,
     requests: int = 0,
     waiting: str = "",
 ) -> ListBar:
-    """Return the bar of a list.
+    """Build a list's progress bar.
 
     Args:
-        window: the age at which a domain is outdated.
-        backlog: the ads of its domains that are still to be read.
-        pace: whether checks are slowed down or have to wait.
-        forecast: when its last check ends, if the rate limit decides that.
-        requests: how many are sent until then, if that is known.
-        waiting: which checks wait for an agreement, a share or an allowance.
+        found: the list's totals, or all its rows.
+        window: the age at which a domain's check is outdated.
+        backlog: the list's ads that are still to be read.
+        pace: the state of the rate limit, which may slow down or suspend checks.
+        forecast: the time until the last check ends, if the rate limit determines it.
+        requests: how many archive requests will be sent until then, or 0 if unknown.
+        waiting: a sentence about checks that wait for a user's consent or search budget.
     """
     totals = totals_of(found, window) if isinstance(found, ListRows) else found
-    total, running, unread = totals.tabs[Tab.ALL], totals.running, totals.unread
+    total, running, unchecked = totals.tabs[Tab.ALL], totals.running, totals.unread
     headline, details = "", []
-    if running and unread:
+    if running and unchecked:
         headline = plural(total, "{{}} of {} domain checked.", "{{}} of {} domains checked.")
-        headline = headline.format(number(total - unread))
+        headline = headline.format(number(total - unchecked))
     elif running:
         headline = plural(running, "{} domain is being checked.", "{} domains are being checked.")
     elif total:
-        headline = _ended(totals, backlog)
+        headline = _idle_headline(totals, backlog)
     if running:
-        done = _("Done in about {}.")
-        if unread:  # their size is not known
-            done = _("Done in about {}, or later if the remaining domains are large.")
-        left = done.format(roughly(forecast)) if forecast else left_of(totals)
-        left = left if forecast or not waiting else ""
-        left = describe_shortfall(pace.quota if pace else None, max(requests, running)) or left
-        left = "" if pace and (pace.continues_at or pace.outage) else left
+        template = _("Done in about {}.")
+        if unchecked:  # The size of an unchecked domain is unknown.
+            template = _("Done in about {}, or later if the remaining domains are large.")
+        eta = template.format(roughly(forecast)) if forecast else left_of(totals)
+        # Drop or replace the estimate if checks wait, the quota is too small, or requests are
+        # halted.
+        eta = eta if forecast or not waiting else ""
+        eta = describe_shortfall(pace.quota if pace else None, max(requests, running)) or eta
+        eta = "" if pace and (pace.continues_at or pace.outage) else eta
         hourly = describe_hourly_limit(pace.quota) if pace and forecast else ""
-        details = [pace.sentence if pace else "", hourly, left, _("You may close this page.")]
-    elif totals.oldest and totals.now and not unread:
+        details = [pace.sentence if pace else "", hourly, eta, _("You may close this page.")]
+    elif totals.oldest and totals.now and not unchecked:
         details = [_("The oldest check ended {}.").format(ago(totals.oldest, totals.now))]
-    if not running and (backlog or backlog.words):  # one estimate at a time
+    if not running and (backlog or backlog.words):  # Show only one estimate at a time.
         details.append(describe(backlog))
     return ListBar(
         headline,
         " ".join(filter(None, [waiting, *details])),
         total=total,
         done=total - running,
-        read=total - unread,
+        read=total - unchecked,
         failed=totals.tabs[Tab.FAILED],
         outdated=totals.outdated,
         unread_ads=backlog.ads,
@@ -107,33 +114,33 @@ def bar_of(
 
 
 def left_of(found: ListRows | Totals) -> str:
-    """Return how long the rest takes at the present pace; empty if that is unknown."""
+    """Describe the time left at the recent rate, as in "About 5–15 min left."; "" if unknown."""
     totals = totals_of(found) if isinstance(found, ListRows) else found
     if totals.ended < MIN_ENDED or not (totals.now and totals.ended_since):
         return ""
-    each = (totals.now - totals.ended_since) / totals.ended
-    minutes = totals.running * each / timedelta(minutes=1)
-    least, most = minutes * FASTER, minutes * SLOWER
-    if most <= 2:  # noqa: PLR2004 - a sentence, not a rule
+    time_per_check = (totals.now - totals.ended_since) / totals.ended
+    minutes = totals.running * time_per_check / timedelta(minutes=1)
+    low, high = minutes * FASTER, minutes * SLOWER
+    if high <= 2:  # noqa: PLR2004 - a sentence, not a rule
         return _("Less than 2 min left.")
-    if least >= 2 * HOUR:
-        return _("About {}–{} h left.").format(int(least / HOUR), ceil(most / HOUR))
-    if most > 2 * STEP:
-        least, most = least // STEP * STEP, ceil(most / STEP) * STEP
-    return _("About {}–{} min left.").format(max(1, int(least)), ceil(most))
+    if low >= 2 * HOUR:
+        return _("About {}–{} h left.").format(int(low / HOUR), ceil(high / HOUR))
+    if high > 2 * STEP:
+        low, high = low // STEP * STEP, ceil(high / STEP) * STEP
+    return _("About {}–{} min left.").format(max(1, int(low)), ceil(high))
 
 
-def _describe_unread(unchecked: int, partly_read: int) -> str:
+def _describe_unchecked(unchecked: int, partly_read: int) -> str:
     never = plural(
         unchecked, "{} domain has not been checked yet.", "{} domains have not been checked yet."
     )
     partly = plural(partly_read, "{} domain is partly checked.", "{} domains are partly checked.")
-    return " ".join(words for words, count in ((never, unchecked), (partly, partly_read)) if count)
+    return " ".join(text for text, count in ((never, unchecked), (partly, partly_read)) if count)
 
 
-def _ended(totals: Totals, backlog: Backlog) -> str:
+def _idle_headline(totals: Totals, backlog: Backlog) -> str:
     if totals.unread:
-        return _describe_unread(totals.unread - totals.partly_read, totals.partly_read)
+        return _describe_unchecked(totals.unread - totals.partly_read, totals.partly_read)
     if totals.outdated:
         return plural(totals.outdated, "{} domain is outdated.", "{} domains are outdated.")
     if totals.tabs[Tab.FAILED]:

@@ -1,4 +1,7 @@
-"""The forms on a list's page: check it, cancel that, watch, share, rename and delete it."""
+"""Handle the forms on a domain list's page: check, cancel, watch, share, rename and delete.
+
+A check fetches a domain's ads once. Watching a list has its domains checked regularly.
+"""
 
 from datetime import timedelta
 from http import HTTPStatus
@@ -16,21 +19,21 @@ from web.lists.draft import sent_domains
 from web.rendering.agreements import agree_as_sent
 
 REFRESHES = {"": None, "daily": timedelta(days=1), "weekly": timedelta(days=7)}
-"""How often a list can be refreshed, by what the form says."""
+"""Maps the form's `refresh` value to the interval between a list's automatic checks."""
 
 SHARED = _("Everybody who signs in here can see this list now, but cannot change it.")
 
 
 def wish(user_id: int, window: timedelta | None = None) -> BulkRequest:
-    """Return what is wanted of the domains of a person's lists; `window` is the usual one."""
+    """Return the options for checking a user's lists. `window` overrides a check's maximum age."""
     return requests().wish(user_id, window)
 
 
 @blueprint.post("/lists/<int:list_id>/check")
 def check(list_id: int) -> Answer:
-    """Request the outdated domains of a list, or try those again whose last check failed."""
+    """Request checks of a list's outdated domains, or with `what=failed` retry the failed ones."""
     requests().check_list(list_id, require_user().id, failed=request.form.get("what") == "failed")
-    return _back(list_id)
+    return _redirect_to_list(list_id)
 
 
 @blueprint.post("/lists/<int:list_id>/cancel")
@@ -38,43 +41,47 @@ def cancel(list_id: int) -> Answer:
     """Cancel the checks that were requested for a list."""
     cancelled = services().lists.cancel(list_id, require_user().id)
     note = plural(cancelled, "{} check was cancelled.", "{} checks were cancelled.")
-    return _back(list_id, note)
+    return _redirect_to_list(list_id, note)
 
 
 @blueprint.post("/lists/<int:list_id>/watch")
 def watch(list_id: int) -> Answer:
-    """Watch every domain of a list, or no longer."""
+    """Start or stop watching a list."""
     user = require_user()
     if request.form.get("watch") == "no":
         services().lists.unwatch(list_id, user.id)
     else:
         services().lists.watch(list_id, user.id)
         agree_as_sent()
-    return _back(list_id)
+    return _redirect_to_list(list_id)
 
 
 @blueprint.post("/lists/<int:list_id>/change")
 def change(list_id: int) -> Answer:
-    """Change the name, who sees the list, or how often it is refreshed: what the form contains."""
+    """Update a list's name, sharing or check interval. Fields missing from the form stay."""
     user, form = require_user(), request.form
-    kept = services().lists.get(list_id, user.id)
+    current = services().lists.get(list_id, user.id)
     services().lists.change(
         list_id,
         user.id,
-        name=form.get("name", kept.name),
-        shared=form["shared"] == "yes" if "shared" in form else kept.shared,
-        refresh_every=REFRESHES.get(form["refresh"]) if "refresh" in form else kept.refresh_every,
+        name=form.get("name", current.name),
+        shared=form["shared"] == "yes" if "shared" in form else current.shared,
+        refresh_every=REFRESHES.get(form["refresh"])
+        if "refresh" in form
+        else current.refresh_every,
     )
     is_shared = form.get("shared") == "yes"
-    return _back(list_id, SHARED if is_shared else None)
+    return _redirect_to_list(list_id, SHARED if is_shared else None)
 
 
 @blueprint.post("/lists/<int:list_id>/remove")
 def remove(list_id: int) -> Answer:
-    """Remove the domains that the form names."""
+    """Remove the submitted domains from a list."""
     removed = services().lists.remove(list_id, require_user().id, sent_domains().domains)
     note = plural(removed, "{} domain was removed.", "{} domains were removed.")
-    return _back(list_id, note, "lists.edit" if "edit" in request.form else "lists.show")
+    return _redirect_to_list(
+        list_id, note, "lists.edit" if "edit" in request.form else "lists.show"
+    )
 
 
 @blueprint.post("/lists/<int:list_id>/delete")
@@ -84,8 +91,10 @@ def delete(list_id: int) -> Answer:
     return redirect(url_for("lists.index"), HTTPStatus.SEE_OTHER)
 
 
-def _back(list_id: int, note: str | None = None, page: str = "lists.show") -> Answer:
-    response = redirect(url_for(page, list_id=list_id), HTTPStatus.SEE_OTHER)
+def _redirect_to_list(
+    list_id: int, note: str | None = None, endpoint: str = "lists.show"
+) -> Answer:
+    response = redirect(url_for(endpoint, list_id=list_id), HTTPStatus.SEE_OTHER)
     if note:
         leave_note(response, Note(note))
     return response

@@ -1,4 +1,4 @@
-"""The chosen rows of a list as a file: CSV for spreadsheets, or JSON Lines for programs."""
+"""Export the table of a domain list as CSV or JSON Lines, with one record per domain."""
 
 import csv
 import json
@@ -17,7 +17,7 @@ from web.domain_page.download import BYTE_ORDER_MARK, TYPES
 from web.http.visitor import services
 
 BATCH = 500
-"""Domains whose countries are read at once."""
+"""The countries of this many domains are read per query."""
 
 COLUMNS = (
     *("domain", "state", "payer", "whose_account", "active_advertisers", "active", "ads"),
@@ -35,58 +35,61 @@ def file_of(
     *,
     is_over: bool = False,
 ) -> Response:
-    """Return the rows as a file with a name that any system accepts.
+    """Return a download of the rows, with a file name derived from `name`.
 
-    The averages are those of a period, by default the last 30 days, and of the period before.
+    The average numbers of running ads cover `period` (by default the last 30 days) and the period
+    before it. `is_over` says whether the period has ended in the user's time zone.
     """
     period, domains = period or Period.until(archive_today()), [row.domain for row in rows]
     averages = services().catalogue.read(read_averages, domains, period, is_over=is_over)
     rows = services().catalogue.read(with_takedowns, rows)
-    lines = [
-        _line(row, averages.get(row.domain.name, (None, None)))
+    records = [
+        _export_record(row, averages.get(row.domain.name, (None, None)))
         for start in range(0, len(rows), BATCH)
         for row in services().catalogue.read(with_countries, rows[start : start + BATCH])
     ]
     if file_format is FileFormat.CSV:
-        return csv_file(COLUMNS, (line.values() for line in lines), name)
-    body = "".join(f"{json.dumps(line, ensure_ascii=False)}\n" for line in lines).encode()
+        return csv_file(COLUMNS, (record.values() for record in records), name)
+    body = "".join(f"{json.dumps(record, ensure_ascii=False)}\n" for record in records).encode()
     return _attachment(body, name, file_format)
 
 
 def csv_file(
     columns: Sequence[str], rows: Iterable[Iterable[str | int | None]], name: str
 ) -> Response:
-    """Return a CSV file in which no cell is a formula."""
-    written = StringIO()
-    writer = csv.writer(written, lineterminator="\n")
+    """Return a CSV download, with cells escaped so that spreadsheets run none as a formula."""
+    buffer = StringIO()
+    writer = csv.writer(buffer, lineterminator="\n")
     writer.writerow(columns)
     writer.writerows(map(harmless, row) for row in rows)
-    return _attachment(BYTE_ORDER_MARK + written.getvalue().encode(), name, FileFormat.CSV)
+    return _attachment(BYTE_ORDER_MARK + buffer.getvalue().encode(), name, FileFormat.CSV)
 
 
 def _attachment(body: bytes, name: str, file_format: FileFormat) -> Response:
     response = Response(body, mimetype=TYPES[file_format])
-    plain = "".join(char if char.isascii() and char.isalnum() else "-" for char in name).strip("-")
-    file_name = f"{plain or 'list'}.{file_format}"
+    slug = "".join(char if char.isascii() and char.isalnum() else "-" for char in name).strip("-")
+    file_name = f"{slug or 'list'}.{file_format}"
     response.headers["Content-Disposition"] = f"attachment; filename={file_name}"
     return response
 
 
-def _line(row: ListedDomain, averages: Iterable[int | None]) -> Mapping[str, str | int | None]:
-    """Return a row's cells by the names of their columns. None stands for what is not known."""
-    is_paid = row.advertiser_id is not None
+def _export_record(
+    row: ListedDomain, averages: Iterable[int | None]
+) -> Mapping[str, str | int | None]:
+    """Return a row's cells by column name. Unknown values are None."""
+    has_advertiser = row.advertiser_id is not None
     cells: tuple[str | int | None, ...] = (
         row.domain.name,
         row.standing.value,
         row.advertiser or row.advertiser_id,
-        (row.verdict.value if row.verdict else "unknown") if is_paid else None,
+        (row.verdict.value if row.verdict else "unknown") if has_advertiser else None,
         row.payers if row.checked_at else None,
         row.active,
         row.ads,
         row.active_of_other,
         " ".join(row.countries) or None,
-        _day(row.first_shown),
-        _day(row.last_shown),
+        _format_day(row.first_shown),
+        _format_day(row.last_shown),
         f"{row.checked_at.astimezone(UTC):%Y-%m-%dT%H:%M:%SZ}" if row.checked_at else None,
         row.new,
         row.unreviewed,
@@ -101,5 +104,5 @@ def _line(row: ListedDomain, averages: Iterable[int | None]) -> Mapping[str, str
     return dict(zip(COLUMNS, cells, strict=True))
 
 
-def _day(when: datetime | None) -> str | None:
+def _format_day(when: datetime | None) -> str | None:
     return archive_day(when).isoformat() if when else None

@@ -1,4 +1,9 @@
-"""What a pasted text or an uploaded file contains, before anything is stored."""
+"""Parse pasted text or an uploaded file into a draft of a domain list, without storing anything.
+
+The list forms have up to three inputs: the text fields `domains` and `rivals`, and a `file`. Each
+is parsed into a draft, and the drafts are merged. A domain is either a client (whom the user works
+for) or a rival.
+"""
 
 import zlib
 from base64 import b64decode, b64encode
@@ -19,127 +24,134 @@ from web.http.forms import LARGE_FORMS
 from web.http.visitor import services
 
 MAX_ENTRIES = 3 * MAX_DOMAINS
-"""Entries that are looked at, with those that are refused or repeated."""
+"""At most this many entries are parsed, including invalid ones and duplicates."""
 MAX_CELLS = 20 * MAX_DOMAINS
-"""Cells that could be domains, with those that are none."""
+"""At most this many cells that could be domains are examined, whether or not they are."""
 MAX_LINES = 200_000
 MAX_REFUSED = 200
-"""Refused entries that are shown."""
+"""The preview shows at most this many invalid entries."""
 MAX_BYTES = LARGE_FORMS["lists.preview"]
 MAX_CARRIED = MAX_BYTES - 64 * 1024
-"""What a form can send back, beside its other fields."""
+"""The bytes available for hidden copies of the input, leaving room for the form's other fields."""
 
 
 @dataclass(frozen=True, slots=True)
 class Draft:
-    """What was understood of a text, before anything is stored."""
+    """The distinct domains parsed from an input, with the details that the preview page shows."""
 
     domains: Sequence[DomainName]
     repeated: int = 0
     refused: Sequence[Entry] = ()
     description: str = ""
+    """The format that the input was read as."""
     beginning: str = ""
     problem: str | None = None
-    """Why it cannot become a list."""
+    """An error message, if the draft cannot become a list."""
     columns: Sequence[Column] = ()
     notes: Sequence[str] = ()
     rivals: Sequence[DomainName] = ()
-    """Those of the domains that were given as rivals, and not also as clients."""
+    """The domains that were given as rivals, and not also as clients."""
     clients: Sequence[DomainName] = ()
-    """Those of the domains that a table calls clients."""
+    """The domains that the input explicitly labels as clients."""
 
 
 def read_draft(content: bytes, columns: Sequence[str] = ()) -> Draft:
-    """Return what a text contains: domains, each once, and what is none."""
+    """Parse one input into a draft. For a table, `columns` selects the columns with domains."""
     if max(content.count(b"\n"), content.count(b"\r")) > MAX_LINES:
-        sentence = _("A list can have at most {} lines. Please split it.")
-        return Draft((), problem=sentence.format(number(MAX_LINES)))
-    found: dict[DomainName, set[bool | None]] = {}
+        message = _("A list can have at most {} lines. Please split it.")
+        return Draft((), problem=message.format(number(MAX_LINES)))
+    # Each domain's `is_rival` values: True for a rival, False for a client, None for no label.
+    roles: dict[DomainName, set[bool | None]] = {}
     refused: list[Entry] = []
-    entries, count = DomainList(BytesIO(content), columns, most=MAX_CELLS, stored=_stored), 0
+    entries, count = (
+        DomainList(BytesIO(content), columns, most=MAX_CELLS, stored=_stored_domains),
+        0,
+    )
     try:
         for entry in islice(entries, MAX_ENTRIES + 1):
             count += 1
             if entry.domain is None:
                 refused.append(entry)
             else:
-                found.setdefault(entry.domain, set()).add(entry.is_rival)
+                roles.setdefault(entry.domain, set()).add(entry.is_rival)
     except (NotText, UnknownColumn) as error:
         return Draft((), problem=str(error))
-    problem = _too_many(len(found))
+    problem = _size_problem(len(roles))
     if not problem and count > MAX_ENTRIES:
-        sentence = _("At most {} entries are read, with repeated ones. Please split the list.")
-        return Draft((), problem=sentence.format(number(MAX_ENTRIES)))
+        message = _("At most {} entries are read, with repeated ones. Please split the list.")
+        return Draft((), problem=message.format(number(MAX_ENTRIES)))
     return Draft(
-        tuple(found),
-        repeated=count - len(refused) - len(found),
+        tuple(roles),
+        repeated=count - len(refused) - len(roles),
         refused=refused,
         description=entries.description,
         beginning=entries.beginning,
-        problem=problem if found or problem else _nothing(entries, refused),
+        problem=problem if roles or problem else _explain_no_domains(entries, refused),
         columns=entries.columns,
         notes=entries.notes,
-        rivals=[one for one, said in found.items() if True in said and False not in said],
-        clients=[one for one, said in found.items() if False in said],
+        rivals=[domain for domain, flags in roles.items() if True in flags and False not in flags],
+        clients=[domain for domain, flags in roles.items() if False in flags],
     )
 
 
 def joined(parts: Sequence[Draft]) -> Draft:
-    """Return the domains of a text and a file together. One of them may have none."""
+    """Merge the drafts of several inputs, ignoring their roles."""
     if not parts:
         return Draft((), problem=_("Paste domains or choose a file."))
     domains = tuple(dict.fromkeys(domain for part in parts for domain in part.domains))
-    can_go_on = bool(domains) or any(one.domains for part in parts for one in part.columns)
+    has_domains = bool(domains) or any(column.domains for part in parts for column in part.columns)
+    # A readable input without domains is no error if another input or column has some.
     problems = (
-        part.problem for part in parts if part.domains or not (can_go_on and part.description)
+        part.problem for part in parts if part.domains or not (has_domains and part.description)
     )
     return Draft(
         domains,
         repeated=sum(part.repeated + len(part.domains) for part in parts) - len(domains),
         refused=[entry for part in parts for entry in part.refused],
-        problem=next(filter(None, problems), _too_many(len(domains))),
+        problem=next(filter(None, problems), _size_problem(len(domains))),
     )
 
 
 def with_rivals(parts: Mapping[str, Draft]) -> Draft:
-    """Return the domains of a form's fields together, and which of them are rivals.
+    """Merge drafts, keyed by form field, and determine which domains are rivals.
 
-    A table's word on a role counts before the field that it came in. A client anywhere is a client.
+    A role stated in the input overrides that of its field. A domain given in both roles is a
+    client.
     """
     clients: set[DomainName] = set()
     for field, part in parts.items():
         clients.update(part.clients if field == "rivals" else {*part.domains} - {*part.rivals})
     draft = joined([*parts.values()])
-    return replace(draft, rivals=[one for one in draft.domains if one not in clients])
+    return replace(draft, rivals=[domain for domain in draft.domains if domain not in clients])
 
 
 def sent_contents() -> Mapping[str, bytes]:
-    """Return the pasted texts and the file by their fields, whether new or carried along."""
+    """Return the request's non-empty inputs by field, falling back on their hidden copies."""
     file = request.files.get("file")
-    sent = {
-        "domains": request.form.get("domains", "").encode() or _unpacked("domains"),
-        "file": (file.stream.read() if file else b"") or _unpacked("file"),
-        "rivals": request.form.get("rivals", "").encode() or _unpacked("rivals"),
+    contents = {
+        "domains": request.form.get("domains", "").encode() or _unpack_field("domains"),
+        "file": (file.stream.read() if file else b"") or _unpack_field("file"),
+        "rivals": request.form.get("rivals", "").encode() or _unpack_field("rivals"),
     }
-    return {field: content for field, content in sent.items() if content.strip()}
+    return {field: content for field, content in contents.items() if content.strip()}
 
 
 def carried(contents: Mapping[str, bytes]) -> Mapping[str, str]:
-    """Return the values of hidden fields, so that other columns need no second upload.
+    """Compress inputs for hidden fields, so that choosing other columns needs no second upload.
 
-    What would make the form too large is missing.
+    An input that would make the form too large is omitted.
     """
-    values, room = {}, MAX_CARRIED
+    hidden_fields, bytes_left = {}, MAX_CARRIED
     for field, content in contents.items():
         packed = b64encode(zlib.compress(content)).decode()
-        if len(packed) <= room:
-            values[field] = packed
-            room -= len(packed)
-    return values
+        if len(packed) <= bytes_left:
+            hidden_fields[field] = packed
+            bytes_left -= len(packed)
+    return hidden_fields
 
 
 def sent_domains() -> Draft:
-    """Return the domains in the form. Raises: NotAllowedNow if there are none."""
+    """Parse the request's two text fields. Raises: NotAllowedNow if the draft has a problem."""
     texts = {field: request.form.get(field, "").encode() for field in ("domains", "rivals")}
     draft = with_rivals({field: read_draft(text) for field, text in texts.items() if text.strip()})
     if draft.problem:
@@ -147,7 +159,7 @@ def sent_domains() -> Draft:
     return draft
 
 
-def _unpacked(field: str) -> bytes:
+def _unpack_field(field: str) -> bytes:
     try:
         packed = b64decode(request.form.get(f"carried-{field}", ""))
         return zlib.decompressobj().decompress(packed, MAX_BYTES)
@@ -155,20 +167,20 @@ def _unpacked(field: str) -> bytes:
         raise NotAllowedNow(_("The form was damaged. Please send the list again.")) from None
 
 
-def _stored(domains: Sequence[DomainName]) -> set[DomainName]:
+def _stored_domains(domains: Sequence[DomainName]) -> set[DomainName]:
     return services().imports.stored(domains) if has_app_context() else set()
 
 
-def _too_many(domains: int) -> str | None:
-    sentence = _("A list can have at most {} domains. Please split it.")
-    return sentence.format(number(MAX_DOMAINS)) if domains > MAX_DOMAINS else None
+def _size_problem(domain_count: int) -> str | None:
+    message = _("A list can have at most {} domains. Please split it.")
+    return message.format(number(MAX_DOMAINS)) if domain_count > MAX_DOMAINS else None
 
 
-def _nothing(entries: DomainList, refused: Sequence[Entry]) -> str:
+def _explain_no_domains(entries: DomainList, refused: Sequence[Entry]) -> str:
     if not entries.beginning:
         return _("Paste domains or choose a file.")
-    sentence = _("No domain was found. This was read as {} and begins with {}.")
+    message = _("No domain was found. This was read as {} and begins with {}.")
     reasons = [entry.reason for entry in refused[:1] if entry.reason]
     return " ".join(
-        [sentence.format(entries.description, entries.beginning), *reasons, *entries.notes]
+        [message.format(entries.description, entries.beginning), *reasons, *entries.notes]
     )

@@ -1,4 +1,9 @@
-"""The page for editing a list, and its forms for roles, the team and attached brand alerts."""
+"""The page for editing a domain list, and the handlers of its forms.
+
+The forms set each domain's role (a client, whom the user works for, or a rival), open the list to
+the team, attach brand alerts, and revoke "secret addresses": URLs that give access to the list's
+data without signing in. The stores that these views call enforce the permissions.
+"""
 
 from http import HTTPStatus
 
@@ -23,44 +28,44 @@ from web.lists import blueprint
 from web.lists.draft import sent_domains
 from web.rendering.formatting import safe_path
 
-_ROWS = 30
-"""Clients, and rivals, that have buttons of their own. The others are typed into a form."""
+_MAX_ROWS_PER_ROLE = 30
+"""This many clients, and as many rivals, get their own buttons. Others are typed into a form."""
 
 
 @blueprint.get("/lists/<int:list_id>/edit")
 def edit(list_id: int) -> str:
-    """Show all that the person can change about a list."""
+    """Show the page for editing a list."""
     user, read = require_user(), services().catalogue.read
-    kept = services().lists.get(list_id, user.id)
+    domain_list = services().lists.get(list_id, user.id)
     return render_template(
         "lists/edit.html",
-        kept=kept,
-        is_own=kept.user_id == user.id,
+        kept=domain_list,
+        is_own=domain_list.user_id == user.id,
         roles=read(read_roles, list_id),
-        most=_ROWS,
+        most=_MAX_ROWS_PER_ROLE,
         alerts=read(read_list_alerts, list_id, user.id),
         shows_mentions=read(read_shows_mentions, list_id),
         most_sought=MAX_SOUGHT_CLIENTS,
-        addresses=_list_addresses().page(list_id, user.id, asked_page()),
+        addresses=_secret_urls().page(list_id, user.id, asked_page()),
     )
 
 
 @blueprint.post("/lists/<int:list_id>/roles")
 def set_role(list_id: int) -> Response:
-    """Make the domains that the form names clients or rivals."""
+    """Give the submitted domains the submitted role in a list."""
     role, domains = sent_role(), sent_domains().domains
-    found = services().lists.set_role(list_id, require_user().id, domains, role)
-    note = plural(found, "{} domain is a client now.", "{} domains are clients now.")
+    updated = services().lists.set_role(list_id, require_user().id, domains, role)
+    note = plural(updated, "{} domain is a client now.", "{} domains are clients now.")
     if role is Role.RIVAL:
-        note = plural(found, "{} domain is a rival now.", "{} domains are rivals now.")
-    if missing := len(domains) - found:
+        note = plural(updated, "{} domain is a rival now.", "{} domains are rivals now.")
+    if missing := len(domains) - updated:
         note += " " + plural(missing, "{} is not in this list.", "{} are not in this list.")
-    return _to(url_for("lists.edit", list_id=list_id), note)
+    return _redirect_with_note(url_for("lists.edit", list_id=list_id), note)
 
 
 @blueprint.post("/roles")
 def set_role_everywhere() -> Response:
-    """Call a domain a rival, or a client, in the person's own watch. No list is changed."""
+    """Set a domain's role in the user's own watch. Despite the name, no list is changed."""
     user, role = require_user(), sent_role()
     domain = parse_target(request.form.get("domain", ""))
     services().lists.set_role_everywhere(user.id, domain, role)
@@ -73,8 +78,8 @@ def set_role_everywhere() -> Response:
             "{} stays a client: it has a brand alert, or is a client in a list."
             " Only “Edit list” changes a list."
         )
-    back = safe_path(request.form.get("next"), url_for("pages.home"))
-    return _to(back, note.format(domain.unicode))
+    next_url = safe_path(request.form.get("next"), url_for("pages.home"))
+    return _redirect_with_note(next_url, note.format(domain.unicode))
 
 
 @blueprint.post("/lists/<int:list_id>/team")
@@ -83,12 +88,12 @@ def set_for_team(list_id: int) -> Response:
     for_team = request.form.get("team") == "yes"
     services().lists.set_for_team(list_id, require_user().id, for_team=for_team)
     note = _("Your team can edit this list now.") if for_team else _("The list is closed again.")
-    return _to(url_for("lists.edit", list_id=list_id), note)
+    return _redirect_with_note(url_for("lists.edit", list_id=list_id), note)
 
 
 @blueprint.post("/lists/<int:list_id>/alerts")
 def attach_alert(list_id: int) -> Response:
-    """Attach one of the person's brand alerts to a list, or detach it."""
+    """Attach one of the user's brand alerts to a list, so that its editors see it, or detach it."""
     domain, is_attached = DomainName.parse(request.form.get("domain", "")), "attach" in request.form
     services().lists.set_attached(list_id, require_user().id, domain, is_attached=is_attached)
     return redirect(url_for("lists.edit", list_id=list_id), HTTPStatus.SEE_OTHER)
@@ -96,32 +101,32 @@ def attach_alert(list_id: int) -> Response:
 
 @blueprint.post("/lists/<int:list_id>/mentions")
 def show_mentions(list_id: int) -> Response:
-    """Turn on or off that a list's editors are told of rivals' ads that name a client."""
+    """Set whether a list's editors are notified of rivals' ads that name a client."""
     shows = request.form.get("mentions") == "yes"
     services().lists.show_mentions(list_id, require_user().id, shows=shows)
-    return _to(url_for("lists.edit", list_id=list_id), _("Saved."))
+    return _redirect_with_note(url_for("lists.edit", list_id=list_id), _("Saved."))
 
 
 @blueprint.post("/lists/<int:list_id>/addresses/revoke")
 def revoke_address(list_id: int) -> Response:
-    """Let a list's owner end one of its secret addresses, whoever made it."""
+    """Let a list's owner revoke one of its secret URLs, whoever created it."""
     kind, key = one_of(AddressKind, request.form.get("kind")), request.form.get("key", type=int)
     if kind is None or key is None:
         raise BadRequest(_("The form does not name a secret address."))
     note = _("There is no such address. It may have been revoked already.")
-    if _list_addresses().revoke(list_id, require_user().id, kind, key):
+    if _secret_urls().revoke(list_id, require_user().id, kind, key):
         note = _("The address is revoked. It no longer works.")
-    return _to(url_for("lists.edit", list_id=list_id), note)
+    return _redirect_with_note(url_for("lists.edit", list_id=list_id), note)
 
 
-def _list_addresses() -> ListAddresses:
+def _secret_urls() -> ListAddresses:
     addresses = services().list_addresses
     if addresses is None:
         raise NotFound("this site has no secret addresses")
     return addresses
 
 
-def _to(address: str, note: str) -> Response:
-    response = redirect(address, HTTPStatus.SEE_OTHER)
+def _redirect_with_note(url: str, note: str) -> Response:
+    response = redirect(url, HTTPStatus.SEE_OTHER)
     leave_note(response, Note(note))
     return response

@@ -1,4 +1,9 @@
-"""New lists, and more domains for those there are: pasted or uploaded, shown, then taken over."""
+"""Views for creating a domain list, or adding domains to an existing one.
+
+The user pastes text or uploads a file (`new`), sees how it was parsed (`preview`), and confirms
+(`create` or `add`). Confirming also requests a check, a fetch of the ads, for each outdated domain.
+A domain's role in a list is either client (whom the user works for) or rival.
+"""
 
 from collections.abc import Mapping, Sequence
 from http import HTTPStatus
@@ -32,13 +37,13 @@ from web.lists.draft import (
 @blueprint.get("/lists/new")
 def new() -> str:
     """Show the form for pasting domains or uploading a file."""
-    return _form(_addressed())
+    return _render_form(_target_list())
 
 
 @blueprint.post("/lists/preview")
 def preview() -> Answer:
-    """Show what a text or a file contains. Nothing is stored."""
-    kept = _addressed()
+    """Show the domains parsed from the submitted text and file, without storing anything."""
+    domain_list = _target_list()
     contents, file = sent_contents(), request.files.get("file")
     parts = {
         field: read_draft(content, request.form.getlist(f"columns-{field}"))
@@ -46,71 +51,73 @@ def preview() -> Answer:
     }
     draft = with_rivals(parts)
     if draft.problem:
-        return make_response(_form(kept, draft.problem), HTTPStatus.UNPROCESSABLE_ENTITY)
+        return make_response(
+            _render_form(domain_list, draft.problem), HTTPStatus.UNPROCESSABLE_ENTITY
+        )
     name = request.form.get("name", "").strip()
     if file and not name:
         name = PurePath(file.filename or "").stem
-    return _preview(draft, kept, name, parts=parts, contents=contents)
+    return _render_preview(draft, domain_list, name, parts=parts, contents=contents)
 
 
 @blueprint.post("/lists")
 def create() -> Answer:
-    """Create a list, and request its outdated domains."""
+    """Create a list, and request checks of its outdated domains."""
     user, draft = require_user(), sent_domains()
     try:
         list_id, refusal = requests().create_list(
             request.form.get("name", ""), draft.domains, user.id, draft.rivals
         )
-    except NotAllowedNow as refused:
-        return _preview(draft, None, request.form.get("name", ""), str(refused))
+    except NotAllowedNow as error:
+        return _render_preview(draft, None, request.form.get("name", ""), str(error))
     if "watch" in request.form:
         services().lists.watch(list_id, user.id)
     if "team" in request.form:
         services().lists.set_for_team(list_id, user.id, for_team=True)
     response = redirect(url_for("lists.show", list_id=list_id), HTTPStatus.SEE_OTHER)
-    if said := f"{_left_out(draft)}{refusal}".strip():
-        leave_note(response, Note(said))
+    if message := f"{_describe_invalid(draft)}{refusal}".strip():
+        leave_note(response, Note(message))
     return response
 
 
 @blueprint.post("/lists/<int:list_id>/add")
 def add(list_id: int) -> Answer:
-    """Add domains to a list, and request those that are outdated."""
+    """Add domains to a list, and request checks of those that are outdated."""
     user, draft = require_user(), sent_domains()
     added, refusal = requests().add_to_list(list_id, draft.domains, user.id, draft.rivals)
     response = redirect(url_for("lists.show", list_id=list_id), HTTPStatus.SEE_OTHER)
-    words = plural(added, "{} domain was added.", "{} domains were added.")
-    leave_note(response, Note(f"{words} {_left_out(draft)}{refusal}".strip()))
+    message = plural(added, "{} domain was added.", "{} domains were added.")
+    leave_note(response, Note(f"{message} {_describe_invalid(draft)}{refusal}".strip()))
     return response
 
 
-def _left_out(draft: Draft) -> str:
-    """Return what became of mistakes that were typed into the preview."""
+def _describe_invalid(draft: Draft) -> str:
+    """Describe the invalid entries that the user typed on the preview page, if any."""
     if not draft.refused:
         return ""
     count = plural(len(draft.refused), "{} entry was left out.", "{} entries were left out.")
     return f"{count} {draft.refused[0].reason} "
 
 
-def _with_other_role(kept: KeptList, draft: Draft) -> Sequence[DomainName]:
+def _role_conflicts(domain_list: KeptList, draft: Draft) -> Sequence[DomainName]:
     """Return the domains that a list already has, in another role than the draft gives them."""
-    roles, rivals = services().catalogue.read(read_roles, kept.id), set(draft.rivals)
+    roles, rivals = services().catalogue.read(read_roles, domain_list.id), set(draft.rivals)
     clients = set(draft.domains) - rivals
-    return [one for one in roles.clients if one in rivals] + [
-        one for one in roles.rivals if one in clients
+    return [domain for domain in roles.clients if domain in rivals] + [
+        domain for domain in roles.rivals if domain in clients
     ]
 
 
-def _addressed() -> KeptList | None:
+def _target_list() -> KeptList | None:
     """Return the list that domains are added to, None for a new one."""
     list_id = request.values.get("list", 0, type=int)
     return services().lists.get(list_id, require_user().id) if list_id else None
 
 
-def _form(kept: KeptList | None, problem: str | None = None) -> str:
+def _render_form(domain_list: KeptList | None, problem: str | None = None) -> str:
     return render_template(
         "lists/new.html",
-        kept=kept,
+        kept=domain_list,
         problem=problem,
         name=request.form.get("name", ""),
         typed=request.form.get("domains", ""),
@@ -121,33 +128,34 @@ def _form(kept: KeptList | None, problem: str | None = None) -> str:
     )
 
 
-def _preview(
+def _render_preview(
     draft: Draft,
-    kept: KeptList | None,
+    domain_list: KeptList | None,
     name: str,
     problem: str | None = None,
     *,
     parts: Mapping[str, Draft] | None = None,
     contents: Mapping[str, bytes] | None = None,
 ) -> Answer:
+    """Render the preview. `parts` and `contents` are each form field's draft and raw input."""
     rivals = set(draft.rivals)
     parts = parts or {"domains": draft}
-    has_choice = bool(contents) and any(len(part.columns) > 1 for part in parts.values())
-    states = services().imports.look(draft.domains, wish(require_user().id))
+    offers_columns = bool(contents) and any(len(part.columns) > 1 for part in parts.values())
+    check_counts = services().imports.look(draft.domains, wish(require_user().id))
     page = render_template(
         "lists/preview.html",
-        kept=kept,
+        kept=domain_list,
         draft=draft,
         clients=[domain for domain in draft.domains if domain not in rivals],
-        other_role=_with_other_role(kept, draft) if kept else (),
+        other_role=_role_conflicts(domain_list, draft) if domain_list else (),
         parts=parts,
-        has_choice=has_choice,
-        carried=carried(contents) if contents and has_choice else {},
+        has_choice=offers_columns,
+        carried=carried(contents) if contents and offers_columns else {},
         name=name[:MAX_NAME_LENGTH],
-        fresh=states.fresh,
-        active=states.active - states.asking,
-        asking=states.asking,
-        outdated=len(draft.domains) - states.fresh - states.active,
+        fresh=check_counts.fresh,
+        active=check_counts.active - check_counts.asking,
+        asking=check_counts.asking,  # These checks need a user's consent to continue.
+        outdated=len(draft.domains) - check_counts.fresh - check_counts.active,
         window=site().stale_window,
         most_refused=MAX_REFUSED,
         longest_name=MAX_NAME_LENGTH,

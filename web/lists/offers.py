@@ -1,4 +1,8 @@
-"""The offers of a list as a file, also at a secret address that a spreadsheet can load."""
+"""Export the offers of a domain list as CSV, also at a secret URL that a spreadsheet can load.
+
+An offer is a phrase in an ad that promises the buyer something, such as "20% off". The query
+parameters `from` and `to` select the period. The API builds its rows with `rows_of` too.
+"""
 
 from collections.abc import Mapping, Sequence
 from datetime import date
@@ -32,30 +36,30 @@ _Cell = str | int | bool | Decimal | date | None
 
 @blueprint.get("/lists/<int:list_id>/offers.csv")
 def download_offers(list_id: int) -> Response:
-    """Return the offers of a period."""
+    """Send a list's offers to a signed-in user."""
     user = require_user()
-    return _file(list_id, user.id, f"{services().lists.get(list_id, user.id).name} offers")
+    return _offers_csv(list_id, user.id, f"{services().lists.get(list_id, user.id).name} offers")
 
 
 @blueprint.get("/reports/<secret>/offers.csv")
 def load_offers(secret: str) -> Response:
-    """Return the same to anybody with the secret, without the list's name."""
-    found = offer_links().find(secret)
-    if found is None:
+    """Send a list's offers to anybody who has the secret URL, without revealing the list's name."""
+    list_and_user_ids = offer_links().find(secret)
+    if list_and_user_ids is None:
         raise NotFound("there is no such address")
-    return _file(*found, "offers")
+    return _offers_csv(*list_and_user_ids, "offers")
 
 
 @blueprint.post("/lists/<int:list_id>/offers/address")
 def replace_address(list_id: int) -> Answer:
-    """Give the person a new secret address for a list's offers, or only end the old one."""
+    """Replace the user's secret URL for a list's offers, or with `revoke` only delete it."""
     offer_links().replace(list_id, require_user().id, is_wanted="revoke" not in request.form)
-    back = url_for("lists.show", list_id=list_id, address="open", _anchor="address")
-    return redirect(back, HTTPStatus.SEE_OTHER)
+    list_url = url_for("lists.show", list_id=list_id, address="open", _anchor="address")
+    return redirect(list_url, HTTPStatus.SEE_OTHER)
 
 
 def offer_links() -> OfferLinks:
-    """Return the site's secret addresses. Raises: NotFound if it has none."""
+    """Return the store of secret URLs. Raises: NotFound if the site is set up without it."""
     links = services().offer_links
     if links is None:
         raise NotFound("this site has no secret addresses")
@@ -63,9 +67,12 @@ def offer_links() -> OfferLinks:
 
 
 def rows_of(listed: ListOffers) -> Sequence[Mapping[str, _Cell]]:
-    """Return the cells of each offer by their columns, for files and the API."""
+    """Return one row per offer, as a mapping from column name to value."""
     rivals, rows = set(listed.roles.rivals), []
-    current = {(shop.domain, one.offer.topic): one for shop in listed.shops for one in shop.offers}
+    # The offers that each domain makes now. A topic identifies an offer across its wordings.
+    current = {
+        (shop.domain, entry.offer.topic): entry for shop in listed.shops for entry in shop.offers
+    }
     for offer in listed.offers:
         old, new = offer.values
         cells = (
@@ -84,7 +91,7 @@ def rows_of(listed: ListOffers) -> Sequence[Mapping[str, _Cell]]:
 
 
 def describe_left_out(listed: ListOffers) -> str:
-    """Return why the offers of some domains are missing; nothing if none are."""
+    """Explain why the offers of some domains are missing, or return "" if none are."""
     reasons = []
     if count := listed.left_out:
         reasons.append(plural(count, "{} domain is left out.", "{} domains are left out."))
@@ -94,20 +101,28 @@ def describe_left_out(listed: ListOffers) -> str:
     return " ".join(reasons)
 
 
-def _file(list_id: int, user_id: int, name: str) -> Response:
+def _offers_csv(list_id: int, user_id: int, name: str) -> Response:
     period = period_of(request.args.get("from"), request.args.get("to"))
-    listed = services().catalogue.read(read_list_offers, list_id, period, user_id)
-    rows = [list(map(_as_text, row.values())) for row in rows_of(listed)]
-    if note := describe_left_out(listed):
+    offers = services().catalogue.read(read_list_offers, list_id, period, user_id)
+    rows = [list(map(_format_cell, row.values())) for row in rows_of(offers)]
+    if note := describe_left_out(offers):
         rows.append([note if column == "headline" else None for column in _COLUMNS])
     return csv_file(_COLUMNS, rows, name)
 
 
-def _current_cells(one: CurrentOffer | None) -> Sequence[_Cell]:
-    if one is None:
+def _current_cells(offer: CurrentOffer | None) -> Sequence[_Cell]:
+    """Return the six cells from `current_kind` to `is_since_inferred`."""
+    if offer is None:
         return [None] * 6
-    return one.benefit, one.rank, one.value, one.unit or None, one.since, one.is_inferred
+    return (
+        offer.benefit,
+        offer.rank,
+        offer.value,
+        offer.unit or None,
+        offer.since,
+        offer.is_inferred,
+    )
 
 
-def _as_text(cell: _Cell) -> str | None:
+def _format_cell(cell: _Cell) -> str | None:
     return None if cell is None else str(cell).lower() if isinstance(cell, bool) else str(cell)

@@ -1,4 +1,9 @@
-"""What the page of a list with rivals needs above its table: sentences, charts and links."""
+"""Build the overview that `web.lists.show` puts above the table of a domain list with rivals.
+
+The overview compares the user's clients with their rivals over a period. It has an opening
+sentence, each domain's "facts" (figures and a chart of its running ads), the changes in their ads,
+and their offers (promises such as "20% off").
+"""
 
 from collections.abc import Mapping, Sequence
 from functools import partial
@@ -33,41 +38,44 @@ STATES = {
     OfferState.RUNNING: _("Running"),
     OfferState.ENDED: _("Ended"),
 }
-_FIRST, _ALL = 10, 200
-"""Offers that the page shows at first, and when asked for more. The file has all."""
+_INITIAL_OFFERS, _MAX_OFFERS = 10, 200
+"""How many offers the page shows at first, and when expanded. The CSV download has them all."""
 
 
 def overview_of(kept: KeptList) -> Mapping[str, object]:
-    """Return the values of `lists/overview.html`. A wrong period is explained, and not used."""
+    """Return the template context of `lists/overview.html` for a list.
+
+    An invalid period in the URL falls back to the default period, with an error message.
+    """
     user, args, problem = require_user(), request.args, None
     try:
         period = period_of(args.get("from"), args.get("to"))
-    except InvalidFilter as invalid:
-        period, problem = period_of(None, None), str(invalid)
+    except InvalidFilter as error:
+        period, problem = period_of(None, None), str(error)
     page = args.get("changes", 1, type=int)
-    shown = _ALL if args.get("offers") == "all" else _FIRST
-    found = services().catalogue.read(
-        read_overview, kept.id, period, user.id, page=page, offers=shown, is_over=is_over(period)
+    limit = _MAX_OFFERS if args.get("offers") == "all" else _INITIAL_OFFERS
+    overview = services().catalogue.read(
+        read_overview, kept.id, period, user.id, page=page, offers=limit, is_over=is_over(period)
     )
     secret = offer_links().secret_of(kept.id, user.id) if kept.can_edit else None
-    most = max((trend.active for trend in found.trends.values() if trend), default=0)
+    max_active_ads = max((trend.active for trend in overview.trends.values() if trend), default=0)
     return {
-        "overview": found,
+        "overview": overview,
         "periods": named_periods(readers_date()),
         "period_problem": problem,
         "early_end": "" if problem else describe_early_end(args.get("to"), period),
         "period_name": name_period(period),
         "charted_name": name_period(period.charted),
-        "within": partial(_within, kept.id),
-        "offers": _by_state(found.listed.offers),
-        "steps": found.listed.steps,
-        "more_offers": found.listed.more,
-        "has_all_offers": shown == _ALL,
+        "within": partial(_period_url, kept.id),
+        "offers": _group_by_state(overview.listed.offers),
+        "steps": overview.listed.steps,
+        "more_offers": overview.listed.more,
+        "has_all_offers": limit == _MAX_OFFERS,
         "states": STATES,
-        "offers_left_out": describe_left_out(found.listed),
+        "offers_left_out": describe_left_out(overview.listed),
         "offers_address": secret and f"{site().address}/reports/{secret}/offers.csv",
-        "wording_limit": describe_wording_limit(site().previews, most),
-        **_facts(found),
+        "wording_limit": describe_wording_limit(site().previews, max_active_ads),
+        **_facts_context(overview),
         "offer_bars": partial(offer_bars, period=period),
         "describe": describe_row,
         "changes": changes,
@@ -76,51 +84,63 @@ def overview_of(kept: KeptList) -> Mapping[str, object]:
 
 
 def name_period(period: Period) -> str:
-    """Return a period as people say it: December 2026, or 3 – 17 Dec 2026."""
+    """Format a period as "December 2026" if it is a whole month, or else as "3 – 17 Dec 2026"."""
     if period == Period.month_before(period.after):
         return str(format_date(period.first, "MMMM y", locale=LOCALE))
     return str(format_interval(period.first, period.last, "yMMMd", locale=LOCALE))
 
 
-def _facts(found: Overview) -> Mapping[str, object]:
-    """Return the values of `lists/facts.html`, and the page's first sentences."""
-    roles, period, page = found.listed.roles, found.period, request.args.get("facts", 1, type=int)
-    some = services().catalogue.read(
+def _facts_context(overview: Overview) -> Mapping[str, object]:
+    """Return the template context of `lists/facts.html`, and the page's opening sentences."""
+    roles, period, page = (
+        overview.listed.roles,
+        overview.period,
+        request.args.get("facts", 1, type=int),
+    )
+    paged = services().catalogue.read(
         read_facts_page, roles, period, require_user().id, page=page, is_over=is_over(period)
     )
     stopped = {
-        one.domain for one in found.events if one.kind is Kind.ADS_STOPPED and not one.resumed_on
+        event.domain
+        for event in overview.events
+        if event.kind is Kind.ADS_STOPPED and not event.resumed_on
     }
-    shown = show_side_by_side(some.facts, period.last, archive_today(), told_stops=stopped)
-    names = services().catalogue.read(read_brand_names, some.domains)
-    rivals = {domain: facts for domain, facts in shown.items() if domain in roles.rivals}
-    changed = {domain: facts for domain, facts in shown.items() if facts.difference}
-    among = {domain: rivals[domain] for domain in changed if domain in rivals} or changed or rivals
-    is_told = not found.opening and (some.page == 1 or changed)
-    standout = tell_standout(among, names) if is_told else None
+    panels = show_side_by_side(paged.facts, period.last, archive_today(), told_stops=stopped)
+    names = services().catalogue.read(read_brand_names, paged.domains)
+    rivals = {domain: facts for domain, facts in panels.items() if domain in roles.rivals}
+    changed = {domain: facts for domain, facts in panels.items() if facts.difference}
+    # Without an opening event, describe the domain whose figures stand out. Prefer rivals that have
+    # changed, then any domain that has changed, then any rival.
+    candidates = (
+        {domain: rivals[domain] for domain in changed if domain in rivals} or changed or rivals
+    )
+    needs_standout = not overview.opening and (paged.page == 1 or changed)
+    standout = tell_standout(candidates, names) if needs_standout else None
     return {
-        "opening": _tell_opening(found),
+        "opening": _opening_sentence(overview),
         "in_figures": standout[1] if standout else "",
-        "facts_of": some,
-        "idle": {domain for domain, one in some.facts.items() if one.running_ads == 0},
-        "facts": {one: shown.get(one) for one in some.domains},
-        "uncharted": read_uncharted([domain for domain in some.domains if domain not in shown]),
+        "facts_of": paged,
+        "idle": {domain for domain, facts in paged.facts.items() if facts.running_ads == 0},
+        "facts": {domain: panels.get(domain) for domain in paged.domains},
+        "uncharted": read_uncharted([domain for domain in paged.domains if domain not in panels]),
         "names": names,
-        "notes": {one.name: _("Your client") for one in roles.clients},
+        "notes": {client.name: _("Your client") for client in roles.clients},
     }
 
 
-def _within(list_id: int, period: Period, endpoint: str = "lists.show", **more: str | int) -> str:
+def _period_url(
+    list_id: int, period: Period, endpoint: str = "lists.show", **more: str | int
+) -> str:
     query = {"list_id": list_id, "from": period.first, "to": period.last, **more}
     return url_for(endpoint, **query)  # type: ignore[arg-type]
 
 
-def _by_state(offers: Sequence[Offer]) -> Mapping[OfferState, Sequence[Offer]]:
-    return {state: [one for one in offers if one.state is state] for state in OfferState}
+def _group_by_state(offers: Sequence[Offer]) -> Mapping[OfferState, Sequence[Offer]]:
+    return {state: [offer for offer in offers if offer.state is state] for state in OfferState}
 
 
-def _tell_opening(found: Overview) -> str:
-    """Return the biggest row as a sentence, if the period has a row."""
-    if row := found.opening:
+def _opening_sentence(overview: Overview) -> str:
+    """Describe the period's most important change, or return "" if there is none."""
+    if row := overview.opening:
         return tell_move(row) or with_one_full_stop(f"{describe_row(row)}.")
     return ""

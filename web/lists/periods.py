@@ -1,4 +1,7 @@
-"""The period that a list's overview and its offers are about."""
+"""Choose the date range that a domain list's overview and offers cover.
+
+The ad archive counts days in Pacific time, so its "today" can differ from the user's.
+"""
 
 from collections.abc import Mapping
 from datetime import date
@@ -13,32 +16,32 @@ from web.http.visitor import require_user
 
 
 def named_periods(reader_today: date | None = None) -> Mapping[str, Period]:
-    """Return the periods that have a link, the default first.
+    """Return the preset periods by link text, the default first.
 
-    The months are those of the reader's own date; by default, of the archive's.
+    Months are relative to `reader_today`, the user's local date, or else to the archive's date.
     """
     today = archive_today()
-    own = reader_today or today
+    local_today = reader_today or today
     periods = {_("Last 30 days"): Period.until(today)}
-    if own.replace(day=1) <= today:
-        is_same_month = own.month == today.month
-        periods[_("This month")] = Period.month_until(today if is_same_month else own)
-    return {**periods, _("Last month"): Period.month_before(own)}
+    if local_today.replace(day=1) <= today:
+        is_same_month = local_today.month == today.month
+        periods[_("This month")] = Period.month_until(today if is_same_month else local_today)
+    return {**periods, _("Last month"): Period.month_before(local_today)}
 
 
 def readers_date() -> date:
-    """Return today's date in the time zone of the person who is signed in."""
+    """Return today's date in the signed-in user's time zone."""
     zone = require_user().time_zone
     return today_in(ZoneInfo(zone if is_time_zone(zone) else "UTC"))
 
 
 def is_over(period: Period) -> bool:
-    """Return whether a period is over for the person who is signed in."""
+    """Return whether a period has ended in the signed-in user's time zone."""
     return period.is_over(readers_date(), archive_today())
 
 
 def period_of(first: object, last: object) -> Period:
-    """Return the period from one day to another; by default 30 days, or those up to today.
+    """Parse a period's first and last day. `last` defaults to today, and the length to 30 days.
 
     Raises: InvalidFilter.
     """
@@ -46,11 +49,11 @@ def period_of(first: object, last: object) -> Period:
     try:
         end = Period.parse(str(last or today), str(last or today), today).last
         return Period.parse(str(first), str(last or end), today) if first else Period.until(end)
-    except NotAllowedNow as refusal:
-        raise InvalidFilter(str(refusal)) from None
+    except NotAllowedNow as error:
+        raise InvalidFilter(str(error)) from None
 
 
 def describe_early_end(asked: str | None, period: Period) -> str:
-    """Return why a period ends a day before the one that was asked for; else nothing."""
+    """Explain why a period ends one day before the requested date `asked`; otherwise return ""."""
     sentence = _("The period ends on {}, which is still today in the archive’s Pacific time.")
     return sentence.format(day(period.last)) if asked == str(period.after) else ""

@@ -1,4 +1,7 @@
-"""The advertisers of a list that are not reviewed, and one verdict for many of them."""
+"""Views for reviewing the advertisers of a domain list.
+
+The user gives each advertiser a verdict: the domain's own account, a partner or somebody else.
+"""
 
 from http import HTTPStatus
 
@@ -21,41 +24,41 @@ from web.lists.table import choice_from
 
 @blueprint.get("/lists/<int:list_id>/review")
 def review(list_id: int) -> str:
-    """Show a row for each, the worst first."""
+    """Show the list's unreviewed advertisers, the most suspicious first."""
     user, choice = require_user(), choice_from(list_id, request.args)
-    kept = services().lists.get(list_id, user.id)
-    found = services().catalogue.read(
+    domain_list = services().lists.get(list_id, user.id)
+    rows = services().catalogue.read(
         read_list_review, user.id, list_id, choice.text, page=choice.page
     )
     count_waiting()
-    return render_template("lists/review.html", kept=kept, text=choice.text, found=found)
+    return render_template("lists/review.html", kept=domain_list, text=choice.text, found=rows)
 
 
 @blueprint.post("/lists/<int:list_id>/verdicts")
 def judge(list_id: int) -> Answer:
-    """Store the person's verdict on the selected advertisers, each given as domain/ID.
+    """Store one verdict for all selected advertisers, each submitted as `domain/ID`.
 
-    The button of a single row sends verdict/domain/ID as `only`.
+    The button of a single row instead submits `verdict/domain/ID` in the field `only`.
     """
-    user, said, sent = (
+    user, raw_verdict, raw_keys = (
         require_user(),
         request.form.get("verdict"),
         request.form.getlist("advertiser"),
     )
     if "only" in request.form:
-        said, _slash, only = request.form["only"].partition("/")
-        sent = [only]
+        raw_verdict, _slash, only = request.form["only"].partition("/")
+        raw_keys = [only]
     services().lists.get(list_id, user.id)
     verdict, selected = (
-        one_of(Verdict, said),
-        {one.replace("\0", "").partition("/") for one in sent},
+        one_of(Verdict, raw_verdict),
+        {key.replace("\0", "").partition("/") for key in raw_keys},
     )
     if verdict is None or len(selected) > PAGE:
         raise BadRequest(_("Choose a verdict for at most {} advertisers.").format(PAGE))
-    chosen = [(DomainName.parse(domain), advertiser) for domain, _slash, advertiser in selected]
-    services().verdicts.set_all(chosen, verdict, user.id)
-    back = url_for("lists.review", list_id=list_id, **choice_from(list_id, request.args).query)
-    response = redirect(back, HTTPStatus.SEE_OTHER)
-    saved = plural(len(chosen), "{} verdict was saved.", "{} verdicts were saved.")
-    leave_note(response, Note(saved if chosen else _("Select at least one advertiser first.")))
+    keys = [(DomainName.parse(domain), advertiser) for domain, _slash, advertiser in selected]
+    services().verdicts.set_all(keys, verdict, user.id)
+    url = url_for("lists.review", list_id=list_id, **choice_from(list_id, request.args).query)
+    response = redirect(url, HTTPStatus.SEE_OTHER)
+    message = plural(len(keys), "{} verdict was saved.", "{} verdicts were saved.")
+    leave_note(response, Note(message if keys else _("Select at least one advertiser first.")))
     return response

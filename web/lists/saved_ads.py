@@ -1,4 +1,4 @@
-"""Saving an ad to a list with a note, and the saved ads on a list's page."""
+"""Views for bookmarking an ad in a domain list with a note, for the list's page and reports."""
 
 from collections.abc import Mapping
 from http import HTTPStatus
@@ -17,63 +17,69 @@ from web.http.notes import Note, leave_note
 from web.http.visitor import require_user, services
 from web.lists import blueprint
 
-_SHOWN = 6
-"""On a list's page, until all are asked for."""
+_INITIAL_ADS = 6
+"""A list's page shows this many saved ads until the user expands the section."""
 
 
 @blueprint.get("/ads/<advertiser_id>/<creative_id>/save")
 def offer_saving(advertiser_id: str, creative_id: str) -> str:
-    """Show the notes that an ad has in a person's lists, and a form for one more list."""
-    return _form(services().catalogue.ad(advertiser_id, creative_id))
+    """Show an ad's notes in the user's lists, and a form for saving it to another list."""
+    return _render_form(services().catalogue.ad(advertiser_id, creative_id))
 
 
 @blueprint.post("/ads/<advertiser_id>/<creative_id>/save")
 def save_ad(advertiser_id: str, creative_id: str) -> Answer | tuple[str, int]:
-    """Save an ad to a list, change its note there, or remove it. A refusal keeps what was typed."""
+    """Save an ad to a list, change its note, or remove it. On error, show the filled form again."""
     user, ad = require_user(), services().catalogue.ad(advertiser_id, creative_id)
     list_id = services().lists.get(request.form.get("list", 0, type=int), user.id).id
-    note, said = request.form.get("note", ""), _("The ad is saved.")
+    note, message = request.form.get("note", ""), _("The ad is saved.")
     try:
         if "remove" in request.form:
             saved_ads().remove(list_id, user.id, ad)
-            said = _("The ad is removed from this list and its reports.")
+            message = _("The ad is removed from this list and its reports.")
         elif "change" in request.form:
             saved_ads().change_note(list_id, user.id, ad, note)
-            said = _("The note is saved. Links to reports keep the one that they were made with.")
+            message = _(
+                "The note is saved. Links to reports keep the one that they were made with."
+            )
         else:
             saved_ads().save(list_id, user.id, ad, note)
-    except NotAllowedNow as refusal:
-        return _form(ad, str(refusal)), HTTPStatus.BAD_REQUEST
+    except NotAllowedNow as error:
+        return _render_form(ad, str(error)), HTTPStatus.BAD_REQUEST
     if services().catalogue.read(is_over_limit, advertiser_id, creative_id, user.id):
-        sentence = _("Its picture may be deleted, since your account already keeps {} pictures.")
-        said += " " + sentence.format(number(MAX_KEPT))
+        warning = _("Its picture may be deleted, since your account already keeps {} pictures.")
+        message += " " + warning.format(number(MAX_KEPT))
     response = redirect(
         url_for("lists.show", list_id=list_id, _anchor="saved"), HTTPStatus.SEE_OTHER
     )
-    leave_note(response, Note(said))
+    leave_note(response, Note(message))
     return response
 
 
 def saved_ads() -> SavedAds:
-    """Return the site's saved ads. Raises: NotFound if it has none."""
-    saved = services().saved_ads
-    if saved is None:
+    """Return the store of saved ads. Raises: NotFound if the site is set up without it."""
+    store = services().saved_ads
+    if store is None:
         raise NotFound("this site saves no ads")
-    return saved
+    return store
 
 
 def saved_ads_of(kept: KeptList) -> Mapping[str, object]:
-    """Return the values of `lists/saved_ads.html`."""
+    """Return the template context of `lists/saved_ads.html`. Only editors see saved ads."""
     saved = saved_ads().of_list(kept.id, require_user().id) if kept.can_edit else ()
-    shown = saved if request.args.get("saved") == "all" else saved[:_SHOWN]
-    ads = services().catalogue.read(read_ads_by_key, [one.key for one in shown]) if shown else {}
+    entries = saved if request.args.get("saved") == "all" else saved[:_INITIAL_ADS]
+    ads = (
+        services().catalogue.read(read_ads_by_key, [entry.key for entry in entries])
+        if entries
+        else {}
+    )
     return {
-        "saved_ads": [(one, ads[one.key]) for one in shown if one.key in ads],
-        "more_saved_ads": len(saved) - len(shown),
+        "saved_ads": [(entry, ads[entry.key]) for entry in entries if entry.key in ads],
+        "more_saved_ads": len(saved) - len(entries),
     }
 
 
-def _form(ad: AdPage, problem: str | None = None) -> str:
+def _render_form(ad: AdPage, problem: str | None = None) -> str:
     return render_template(
         "lists/save_ad.html",
         stored=ad.newest,

@@ -1,4 +1,8 @@
-"""The pages of lists: all that a person may see, and one of them with its table."""
+"""Views that show domain lists: the index, one list with its table, and the table's download.
+
+While checks (fetches of a domain's ads) are running or ads are still being read, a list's page
+polls `progress` to update its progress bar. Templates know the list as `kept`.
+"""
 
 from http import HTTPStatus
 
@@ -37,114 +41,123 @@ from web.rendering.uncharted import read_uncharted
 
 EVERY_SECONDS = 4
 SLOW_FROM = 1_000
-"""Domains from which on an open page asks less often."""
+"""The page of a list with at least this many domains polls less often."""
 
 
 @blueprint.get("/lists")
 def index() -> str:
-    """Show a person's own lists, and those that others share."""
+    """Show the user's own lists, and those that others share."""
     user = require_user()
-    kept = services().lists.visible_to(user.id)
+    lists = services().lists.visible_to(user.id)
     return render_template(
         "lists/index.html",
-        own=[one for one in kept if one.user_id == user.id],
-        shared=[one for one in kept if one.user_id != user.id],
+        own=[entry for entry in lists if entry.user_id == user.id],
+        shared=[entry for entry in lists if entry.user_id != user.id],
     )
 
 
 @blueprint.get("/lists/<int:list_id>")
 def show(list_id: int) -> str:
     """Show a list."""
-    kept = services().lists.get(list_id, require_user().id)
-    return _render(kept)
+    domain_list = services().lists.get(list_id, require_user().id)
+    return _render_list(domain_list)
 
 
 @blueprint.get("/lists/<int:list_id>/progress")
 def progress(list_id: int) -> Answer:
-    """Return the bar of an open page, or nothing if it is still right.
+    """Answer a poll with the new progress bar, or with 204 if it has not changed.
 
-    A page without numbers is replaced as a whole, since nothing on it could move unexpectedly.
-    An overview that is still unfinished asks with `part=overview`, and is told when that has ended.
+    A page that shows no numbers yet is replaced entirely once there are some, since nothing on it
+    could shift unexpectedly. An unfinished overview section polls with `part=overview`, and gets a
+    notice once its data is complete.
     """
-    kept = services().lists.get(list_id, require_user().id)
+    domain_list = services().lists.get(list_id, require_user().id)
     if request.args.get("part") == "overview":
         if services().catalogue.read(is_list_unfinished, list_id):
             return make_response("", HTTPStatus.NO_CONTENT)
-        return make_response(render_template("lists/reading_ended.html", kept=kept))
-    bar = _bar(kept, _table(RowChoice(list_id), count=0).totals)
-    shown = request.args.get("shown", 0, type=int)
-    if not shown and bar.read:
-        return make_response(_render(kept), HTTPStatus.OK, FILLS)
+        return make_response(render_template("lists/reading_ended.html", kept=domain_list))
+    bar = _progress_bar(domain_list, _read_table_page(RowChoice(list_id), count=0).totals)
+    shown_count = request.args.get("shown", 0, type=int)
+    if not shown_count and bar.read:
+        return make_response(_render_list(domain_list), HTTPStatus.OK, FILLS)
     if request.args.get("version") == bar.version:
         return make_response("", HTTPStatus.NO_CONTENT)
-    return make_response(render_template("lists/bar.html", **_live(kept, bar, shown=shown)))
+    return make_response(
+        render_template("lists/bar.html", **_bar_context(domain_list, bar, shown_count=shown_count))
+    )
 
 
 @blueprint.get("/lists/<int:list_id>/domains.<any(csv, jsonl):file_format>")
 def download(list_id: int, file_format: str) -> Answer:
-    """Return the chosen rows of a list as a file."""
-    kept = services().lists.get(list_id, require_user().id)
-    found = services().catalogue.read(read_list_rows, list_id, require_user().id)
-    rows = chosen(found.rows, choice_from(list_id, request.args))
+    """Send a list's rows as a file, filtered and sorted like the table."""
+    domain_list = services().lists.get(list_id, require_user().id)
+    full_list = services().catalogue.read(read_list_rows, list_id, require_user().id)
+    rows = chosen(full_list.rows, choice_from(list_id, request.args))
     period = period_of(request.args.get("from"), request.args.get("to"))
-    return file_of(rows, kept.name, FileFormat(file_format), period, is_over=is_over(period))
+    return file_of(rows, domain_list.name, FileFormat(file_format), period, is_over=is_over(period))
 
 
-def _table(choice: RowChoice, count: int = PAGE) -> Table:
-    viewer, window = require_user().id, site().stale_window
-    return services().catalogue.read(read_table, choice, viewer, window, count=count)
+def _read_table_page(choice: RowChoice, count: int = PAGE) -> Table:
+    viewer, max_age = require_user().id, site().stale_window
+    return services().catalogue.read(read_table, choice, viewer, max_age, count=count)
 
 
-def _bar(kept: KeptList, totals: Totals) -> ListBar:
-    list_id, waiting = kept.id, ""
+def _progress_bar(domain_list: KeptList, totals: Totals) -> ListBar:
+    list_id, waiting = domain_list.id, ""
     backlog = services().catalogue.read(backlog_of_list, list_id)
     pace = services().catalogue.read(read_pace) if totals.running else None
     is_paced = pace is not None and pace.per_second
-    last = services().catalogue.read(read_last_forecast, list_id) if is_paced else None
-    forecast, requests = (last.end, last.requests) if last else (None, 0)
+    last_check = services().catalogue.read(read_last_forecast, list_id) if is_paced else None
+    forecast, requests = (last_check.end, last_check.requests) if last_check else (None, 0)
     if site().source.is_billed:
-        is_told = kept.watched or kept.refresh_every  # in the sentence about the next check
-        waiting = services().catalogue.read(read_waiting, list_id, with_stopped=not is_told)
-    window = site().stale_window
+        # A scheduled list already mentions stopped checks in the sentence about its next check.
+        is_scheduled = domain_list.watched or domain_list.refresh_every
+        waiting = services().catalogue.read(read_waiting, list_id, with_stopped=not is_scheduled)
+    max_age = site().stale_window
     return bar_of(
-        totals, window, backlog, pace, forecast=forecast, requests=requests, waiting=waiting
+        totals, max_age, backlog, pace, forecast=forecast, requests=requests, waiting=waiting
     )
 
 
-def _render(kept: KeptList) -> str:
-    choice = choice_from(kept.id, request.args)
-    table, read = _table(choice), services().catalogue.read
-    counts, bar = table.totals.tabs, _bar(kept, table.totals)
+def _render_list(domain_list: KeptList) -> str:
+    choice = choice_from(domain_list.id, request.args)
+    table, read = _read_table_page(choice), services().catalogue.read
+    counts, bar = table.totals.tabs, _progress_bar(domain_list, table.totals)
     tabs = {**TABS, Tab.UNREAD: _("No complete check")} if table.totals.partly_read else TABS
     return render_template(
         "lists/show.html",
-        watch_cost="" if kept.watched or kept.refresh_every else cost_of_watching_list(kept.id),
+        watch_cost=""
+        if domain_list.watched or domain_list.refresh_every
+        else cost_of_watching_list(domain_list.id),
         choice=choice,
         rows=table.rows,
         unread_rows=read_uncharted([row.domain for row in table.rows if row.is_partly_read]),
         count=table.count,
         totals=table.totals,
         pages=-(-table.count // PAGE),
-        tabs=[(tab, words, counts[tab]) for tab, words in tabs.items()],
+        tabs=[(tab, label, counts[tab]) for tab, label in tabs.items()],
         columns=COLUMNS,
         verdicts=VERDICTS,
-        has_flagged=not table.totals.unreviewed and read(has_flagged, kept.id, require_user().id),
+        has_flagged=not table.totals.unreviewed
+        and read(has_flagged, domain_list.id, require_user().id),
         headlines=read(read_headlines, table.rows, require_user().id),
-        taken_down=read(read_taken_down, kept.id),
+        taken_down=read(read_taken_down, domain_list.id),
         sentence=sentence_of(table.totals, counts),
-        **_live(kept, bar, shown=bar.read),
-        **saved_ads_of(kept),
-        **(overview_of(kept) if kept.rivals and bar.read else {"overview": None}),
+        **_bar_context(domain_list, bar, shown_count=bar.read),
+        **saved_ads_of(domain_list),
+        **(overview_of(domain_list) if domain_list.rivals and bar.read else {"overview": None}),
     )
 
 
-def _live(kept: KeptList, bar: ListBar, *, shown: int) -> dict[str, object]:
-    """Return what the bar needs; `shown` are the domains whose numbers the page has."""
-    address = url_for("lists.progress", list_id=kept.id, shown=shown, version=bar.version)
+def _bar_context(domain_list: KeptList, bar: ListBar, *, shown_count: int) -> dict[str, object]:
+    """Return the bar's template context. The page has numbers for `shown_count` domains so far."""
+    poll_url = url_for(
+        "lists.progress", list_id=domain_list.id, shown=shown_count, version=bar.version
+    )
     return {
-        "kept": kept,
+        "kept": domain_list,
         "bar": bar,
-        "update": address if bar.is_live or bar.unread_ads else None,
+        "update": poll_url if bar.is_live or bar.unread_ads else None,
         "every": EVERY_SECONDS * (1 if bar.is_live and bar.total < SLOW_FROM else SLOW_FROM // 200),
-        "more": max(0, bar.read - shown),
+        "more": max(0, bar.read - shown_count),
     }

@@ -1,4 +1,7 @@
-"""The table of a list: its headings, the addresses of choices, and what is said about them all."""
+"""Present the table on a domain list's page: its labels, its links, and a summary sentence.
+
+The selected tab, sort order, search text and page are kept in the URL's query string.
+"""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -49,21 +52,21 @@ COLUMNS = {
 
 @dataclass(frozen=True, slots=True)
 class Choice(RowChoice):
-    """What a person chose to see of a list, with the addresses of other choices."""
+    """The table's selected filter, order and page, with methods that build URLs for templates."""
 
     def link(self, **changes: Any) -> str:
-        """Return the address of another choice, which begins with its first page."""
-        other = replace(self, **{"page": 1, **changes})
-        return url_for("lists.show", list_id=self.list_id, **other.query)
+        """Return the table's URL with the given fields changed, by default on the first page."""
+        changed = replace(self, **{"page": 1, **changes})
+        return url_for("lists.show", list_id=self.list_id, **changed.query)
 
     def file(self, file_format: str, period: Period | None = None) -> str:
-        """Return the address of the chosen rows as a file, with the averages of a period."""
+        """Return the download URL for the selected rows, with ad counts averaged over `period`."""
         query = {**self.query, **({"from": period.first, "to": period.last} if period else {})}
         return url_for("lists.download", list_id=self.list_id, file_format=file_format, **query)
 
     @property
     def query(self) -> Mapping[str, Any]:
-        """What the address says of it: nothing that is as usual."""
+        """The URL's query parameters. Default values are None, so that `url_for` omits them."""
         return {
             "show": self.tab if self.tab is not Tab.ALL else None,
             "sort": self.sort if self.sort is not Sort.UNREVIEWED else None,
@@ -73,12 +76,12 @@ class Choice(RowChoice):
         }
 
     def sorted_by(self, sort: Sort) -> str:
-        """Return the address of these rows in the order of a column, or in the opposite one."""
+        """Return the URL that sorts by a column, or reverses the order if already sorted by it."""
         return self.link(sort=sort, reverse=sort is self.sort and not self.reverse)
 
 
 def choice_from(list_id: int, arguments: Mapping[str, str]) -> Choice:
-    """Return what an address asks for. What it does not know is ignored."""
+    """Parse the table's query parameters, using defaults in place of invalid values."""
     page = arguments.get("page", "")[:MAX_PAGE_DIGITS]
     return Choice(
         list_id,
@@ -91,27 +94,31 @@ def choice_from(list_id: int, arguments: Mapping[str, str]) -> Choice:
 
 
 def chosen(rows: Sequence[ListedDomain], choice: Choice) -> Sequence[ListedDomain]:
-    """Return all rows that a choice includes, in its order."""
+    """Filter and sort rows as the user selected, without paginating."""
     return services().catalogue.read(choose, rows, choice)
 
 
 def sentence_of(found: ListRows | Totals, counts: Mapping[Tab, int]) -> str:
-    """Return what one would say first about a list; nothing before the first domain was read."""
-    read = counts[Tab.ACTIVE] + counts[Tab.QUIET] + counts[Tab.NONE]
-    if not read or found.now is None:
+    """Summarise a list, as in "3 of 5 domains have running ads."; "" if none is checked yet.
+
+    `found` is the list's totals or all its rows, and `counts` is the number of rows in each tab.
+    """
+    checked_count = counts[Tab.ACTIVE] + counts[Tab.QUIET] + counts[Tab.NONE]
+    if not checked_count or found.now is None:
         return ""
     totals = totals_of(found) if isinstance(found, ListRows) else found
     oldest, running = totals.oldest, totals.tabs[Tab.RUNNING]
+    # `plural` fills in `{}`, and leaves `{{}}` for the number of domains at the end.
     if found.now - (oldest or found.now) <= RECENT:
-        words = plural(running, "{} of {{}} has running ads.", "{} of {{}} have running ads.")
+        text = plural(running, "{} of {{}} has running ads.", "{} of {{}} have running ads.")
     else:
-        words = plural(
+        text = plural(
             running,
             "{} of {{}} had running ads when it was last checked.",
             "{} of {{}} had running ads when they were last checked.",
         )
     if totals.uncounted:
-        words += " " + plural(totals.uncounted, "{} is not counted yet.", "{} are not counted yet.")
-    if read < counts[Tab.ALL]:
-        return words.format(plural(read, "{} checked domain", "{} checked domains"))
-    return words.format(plural(read, "{} domain", "{} domains"))
+        text += " " + plural(totals.uncounted, "{} is not counted yet.", "{} are not counted yet.")
+    if checked_count < counts[Tab.ALL]:
+        return text.format(plural(checked_count, "{} checked domain", "{} checked domains"))
+    return text.format(plural(checked_count, "{} domain", "{} domains"))

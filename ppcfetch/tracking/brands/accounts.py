@@ -1,4 +1,8 @@
-"""The accounts that the form of an alert offers as allowed to use the brand."""
+"""The advertiser accounts that a user can tick as allowed to use a brand, in a brand alert's form.
+
+Ticking an account stores a verdict: whether the advertiser is the domain's own account, a partner
+or somebody else (see `ppcfetch.verdicts`). The first two are allowed, so the alert ignores them.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -14,9 +18,9 @@ from ppcfetch.verdicts.store import own_verdicts
 from ppcfetch.words import plain
 
 MAX_OFFERED = 30
-"""The largest advertisers of the domain. Those with a verdict are offered as well."""
+"""The form offers this many of the domain's largest advertisers, plus all that are allowed."""
 
-_ACCOUNTS = text(f"""
+_SELECT_OFFERED_ACCOUNTS = text(f"""
 SELECT advertiser_id, name, max(ads) AS ads FROM (
     (
         SELECT advertiser_id, ads FROM domain_advertisers WHERE domain = :domain
@@ -29,46 +33,55 @@ GROUP BY advertiser_id, name ORDER BY ads DESC, advertiser_id
 
 @dataclass(frozen=True, slots=True)
 class Account:
-    """An advertiser of the brand's domain, or one that a person has allowed."""
+    """An advertiser of the brand's domain, or one that the user has allowed to use the brand."""
 
     advertiser_id: str
     name: str
     ads: int
     verdict: Verdict | None
-    """The person's own."""
+    """The verdict that the user has given, if any."""
     has_name: bool
     """Whether it is named like the domain, which an impostor can be too."""
     seen_as: Verdict | None = None
-    """Whose account it is for the person, also without a verdict of their own."""
+    """The verdict that applies for the user, even if they have not given one themselves."""
     if_allowed: Verdict = Verdict.PARTNER
-    """The verdict that allowing it stands for."""
+    """The verdict to store if the user ticks this account."""
 
     @property
     def is_allowed(self) -> bool:
-        """Whether the person has said that it may use the brand."""
+        """Whether the user's verdict allows the advertiser to use the brand."""
         return self.verdict in {Verdict.OWN, Verdict.PARTNER}
 
 
 def read_accounts(connection: Connection, domain: DomainName, user_id: int) -> Sequence[Account]:
-    """Return the accounts, those with the most ads first."""
-    said = {key: one[0] for key, one in own_verdicts(connection, domain, user_id).items()}
-    allowed = [key for key, verdict in said.items() if verdict is not Verdict.OTHER]
-    rows = connection.execute(_ACCOUNTS, {"domain": domain.name, "allowed": allowed}).all()
+    """Return the accounts to offer for a brand's domain, those with the most ads first."""
+    user_verdicts = {
+        account_id: stored[0]
+        for account_id, stored in own_verdicts(connection, domain, user_id).items()
+    }
+    allowed_ids = [
+        account_id for account_id, verdict in user_verdicts.items() if verdict is not Verdict.OTHER
+    ]
+    rows = connection.execute(
+        _SELECT_OFFERED_ACCOUNTS, {"domain": domain.name, "allowed": allowed_ids}
+    ).all()
     ids = [row.advertiser_id for row in rows]
-    seen = whose.read_accounts(connection, [(domain.name, key) for key in ids], user_id)
-    twins = read_twins(connection, ids)
+    accounts = whose.read_accounts(
+        connection, [(domain.name, account_id) for account_id in ids], user_id
+    )
+    unique_names = read_twins(connection, ids)
     offered = []
-    for key, name, ads in rows:
-        account = seen[domain.name, key]
+    for account_id, name, ads in rows:
+        account = accounts[domain.name, account_id]
         has_name = account.record.likeness is Likeness.SAME
-        likely = account.verdict or suggest(account.record, 0)
-        is_own = likely is Verdict.OWN or (likely is Verdict.OTHER and has_name)
+        likely_verdict = account.verdict or suggest(account.record, 0)
+        is_own = likely_verdict is Verdict.OWN or (likely_verdict is Verdict.OTHER and has_name)
         offered.append(
             Account(
-                advertiser_id=key,
-                name=twins.get(key) or plain(name) or key,
+                advertiser_id=account_id,
+                name=unique_names.get(account_id) or plain(name) or account_id,
                 ads=ads,
-                verdict=said.get(key),
+                verdict=user_verdicts.get(account_id),
                 has_name=has_name,
                 seen_as=account.verdict,
                 if_allowed=Verdict.OWN if is_own else Verdict.PARTNER,

@@ -1,9 +1,12 @@
-"""Compare ads with the words of alerts.
+"""Search the text of ads for the words of brand alerts, and store the matches ("hits").
 
-A trigger queues an ad whenever its words change or it is resumed, so the order of commits does not
-matter and stored ads cost nothing. Only an alert with new words goes through all of them, once. If
-only our reading of an ad has changed, it is queued as quiet: findings are corrected, and nothing is
-announced.
+Workers call `match_queued` and `match_stored` periodically, through `brands.chore`. A hit is stored
+in `brand_ads`, and its advertiser becomes a finding of the alert, for the user to review.
+
+A trigger queues an ad whenever its text changes or it resumes after a gap, so the order of commits
+does not matter and unchanged ads cost nothing. Only an alert with new words scans all stored ads,
+once. If the ad is the same and only the text that we extracted has changed (say, by better OCR), it
+is queued with `is_quiet`: findings are corrected, but nobody is notified.
 """
 
 import json
@@ -27,49 +30,52 @@ from ppcfetch.words import plain
 
 QUEUE_BATCH, SCAN_BATCH = 200, 2_000
 COMPARISONS = 20_000
-"""Ads times words in a batch of the queue. One that outlasted its transaction would never end."""
+"""Limits ads times brand words per batch: a batch that timed out would be retried forever."""
 MAX_ADVERTISERS = 1_000
-"""Whose ads one alert keeps track of."""
+"""An alert tracks the ads of at most this many advertisers."""
 MAX_QUOTE = 300
 
-_KEY = "domain, advertiser_id, creative_id"
-_WORDS = f"""
-{_KEY}, display_url, business, picture_text, source, read_at,
+_AD_KEY = "domain, advertiser_id, creative_id"
+_TEXT_COLUMNS = f"""
+{_AD_KEY}, display_url, business, picture_text, source, read_at,
 earlier -> -1 ->> 'until' AS reworded_at,
 array_remove(ARRAY[headline, description, call_to_action] || sitelinks || picture_text, NULL)
     AS texts
 """
 
-_TAKE = text(f"""
+_DEQUEUE_ADS = text(f"""
 WITH taken AS (
     DELETE FROM brand_queue WHERE id = ANY(ARRAY(
         SELECT id FROM brand_queue ORDER BY id LIMIT :count FOR UPDATE SKIP LOCKED
     ))
-    RETURNING {_KEY}, is_quiet
+    RETURNING {_AD_KEY}, is_quiet
 )
 SELECT said.*, is_quiet FROM taken CROSS JOIN LATERAL (
-    SELECT {_WORDS} FROM ad_content
-    WHERE ({_KEY}) = (taken.domain, taken.advertiser_id, taken.creative_id) OFFSET 0
+    SELECT {_TEXT_COLUMNS} FROM ad_content
+    WHERE ({_AD_KEY}) = (taken.domain, taken.advertiser_id, taken.creative_id) OFFSET 0
 ) said
 """)
-_WORD_COUNT = text("SELECT sum(cardinality(words)) FROM brand_alerts")
-_ALERTS = text("SELECT id, domain, words, changed_at FROM brand_alerts ORDER BY id")
-_LOCK = text("SELECT words FROM brand_alerts WHERE id = :alert FOR NO KEY UPDATE")
+_COUNT_BRAND_WORDS = text("SELECT sum(cardinality(words)) FROM brand_alerts")
+_SELECT_ALERTS = text("SELECT id, domain, words, changed_at FROM brand_alerts ORDER BY id")
+_LOCK_ALERT = text("SELECT words FROM brand_alerts WHERE id = :alert FOR NO KEY UPDATE")
 
-_SCANNING = text("""
+_LOCK_ALERT_TO_SCAN = text("""
 SELECT * FROM brand_alerts WHERE scan_after IS NOT NULL ORDER BY scanned, id LIMIT 1
 FOR NO KEY UPDATE SKIP LOCKED
 """)
-_STORED = text(f"""
-SELECT {_WORDS} FROM ad_content WHERE ({_KEY}) > (:domain, :advertiser, :creative)
-ORDER BY {_KEY} LIMIT {SCAN_BATCH}
+_SELECT_STORED_ADS = text(f"""
+SELECT {_TEXT_COLUMNS} FROM ad_content WHERE ({_AD_KEY}) > (:domain, :advertiser, :creative)
+ORDER BY {_AD_KEY} LIMIT {SCAN_BATCH}
 """)
-_SCANNED = text("""
+_SAVE_SCAN_PROGRESS = text("""
 UPDATE brand_alerts SET scan_after = :after, scanned = scanned + :count WHERE id = :alert
 """)
 
-_KNOWN = text("SELECT target FROM brand_findings WHERE alert_id = :alert AND said_at IS NOT NULL")
-# Whoever is found quietly has said it since before any message or feed.
+_SELECT_TRACKED_IDS = text(
+    "SELECT target FROM brand_findings WHERE alert_id = :alert AND said_at IS NOT NULL"
+)
+# `said_at` is when the advertiser's first hit was found. With `is_quiet` it is set to the epoch, so
+# that no notification or feed reports the advertiser as new.
 _ADD_ADVERTISERS = text("""
 INSERT INTO brand_findings (alert_id, target, found_at, said_at)
 SELECT :alert, unnest(CAST(:advertisers AS text[])), :now,
@@ -77,12 +83,13 @@ SELECT :alert, unnest(CAST(:advertisers AS text[])), :now,
 ON CONFLICT (alert_id, target) DO UPDATE SET said_at = excluded.said_at
 """)
 
-_SOMEBODY_ELSE = f"""
+_SOMEBODY_ELSE_SQL = f"""
 SELECT target FROM ({FINDINGS}) finding WHERE alert_id = :alert AND review = '{Review.OTHER}'
 """
-# An old ad is no news just because it is read late, as in the first check of a suspect. It has to
-# be new for the alert, and in a recent check that found it by the rule of `events.checks`. An
-# ad that is resumed after a pause is new again.
+# Stores hits, and returns for each stored row whether it is news (`is_new`). An old ad is not news
+# just because we read it late, as in the first check of a suspect. It must have been reworded
+# lately, have resumed after a gap, or be both new for the alert and found by a recent check (by the
+# rule of `events.checks`). An existing hit is updated only if its ad has resumed since.
 _ADD_ADS = text(f"""
 INSERT INTO brand_ads AS held
     (alert_id, advertiser_id, creative_id, word, quote, from_picture, found_at, is_new)
@@ -98,7 +105,7 @@ SELECT :alert, advertiser, creative, word, quote, from_picture, :now, (is_fresh 
             OR found.at > :since AND compared.at IS NOT NULL AND (
                 {archive_day_sql("first_shown")} >= {archive_day_sql("found.at")} - {LATE.days}
                 OR {archive_day_sql("last_shown")} >= {archive_day_sql("compared.at")} - {LAG.days}
-                    AND hit.advertiser IN ({_SOMEBODY_ELSE})
+                    AND hit.advertiser IN ({_SOMEBODY_ELSE_SQL})
             )
         )
         FROM (
@@ -125,10 +132,10 @@ WHERE excluded.is_new AND EXISTS (
 )
 RETURNING is_new
 """)
-_HAS_NEWS = text("UPDATE brand_alerts SET news_at = :now WHERE id = :alert")
+_SET_NEWS_TIME = text("UPDATE brand_alerts SET news_at = :now WHERE id = :alert")
 
-# What was quoted from an earlier wording is not affected.
-_MISREAD = text("""
+# Skips hits from before the ad was last reworded: new OCR says nothing about the earlier text.
+_SELECT_OCR_HITS = text("""
 SELECT alert_id, advertiser_id, creative_id
 FROM unnest(CAST(:alerts AS bigint[])) AS alert_id
 CROSS JOIN unnest(
@@ -137,10 +144,12 @@ CROSS JOIN unnest(
 JOIN brand_ads USING (alert_id, advertiser_id, creative_id)
 WHERE from_picture AND found_at >= coalesce(reworded_at, '-infinity')
 """)
-_ONE_AD = "alert_id = :alert AND advertiser_id = :advertiser AND creative_id = :creative"
-_REQUOTE = text(f"UPDATE brand_ads SET word = :word, quote = :quote WHERE {_ONE_AD}")
-_WITHDRAW = (
-    f"DELETE FROM brand_ads WHERE {_ONE_AD}",
+_SAME_AD_SQL = "alert_id = :alert AND advertiser_id = :advertiser AND creative_id = :creative"
+_UPDATE_QUOTE = text(f"UPDATE brand_ads SET word = :word, quote = :quote WHERE {_SAME_AD_SQL}")
+# Deletes a hit. If it was the advertiser's last, also records that the claim "uses the brand" was
+# revised, and deletes the finding unless it has a review or a brand word in its name.
+_WITHDRAW_HIT = (
+    f"DELETE FROM brand_ads WHERE {_SAME_AD_SQL}",
     """
     UPDATE brand_findings SET said_at = NULL
     WHERE alert_id = :alert AND target = :advertiser
@@ -161,120 +170,126 @@ _Hit = dict[str, Any]
 
 
 def match_queued(connection: Connection) -> int:
-    """Compare a batch of ads that have new words with all alerts; return its size."""
-    count = min(QUEUE_BATCH, ceil(COMPARISONS / (connection.scalar(_WORD_COUNT) or 1)))
-    ads = connection.execute(_TAKE, {"count": count}).all()
-    # Read after the ads: words that are saved later find them in their own scan.
-    alerts = connection.execute(_ALERTS).all() if ads else ()
+    """Match a batch of queued ads against all alerts, and return the number of ads."""
+    batch_size = min(QUEUE_BATCH, ceil(COMPARISONS / (connection.scalar(_COUNT_BRAND_WORDS) or 1)))
+    ads = connection.execute(_DEQUEUE_ADS, {"count": batch_size}).all()
+    # Read the alerts after the ads: brand words saved later will find these ads in their own scan.
+    alerts = connection.execute(_SELECT_ALERTS).all() if ads else ()
     hits = defaultdict[int, list[_Hit]](list)
     for ad in ads:
         for alert in alerts:
-            if hit := _hit(ad, alert, is_fresh=not ad.is_quiet):
+            if hit := _first_hit(ad, alert, is_fresh=not ad.is_quiet):
                 hits[alert.id].append(hit | {"is_quiet": ad.is_quiet})
-    misread = _misread(connection, [ad for ad in ads if ad.is_quiet], alerts)
+    ocr_hits = _read_ocr_hits(connection, [ad for ad in ads if ad.is_quiet], alerts)
     for alert in alerts:
-        if hits[alert.id] or misread[alert.id]:
-            words = connection.scalar(_LOCK, {"alert": alert.id}) or ()
-            kept = [hit for hit in hits[alert.id] if hit["word"] in words]
-            _correct(connection, alert, misread[alert.id], kept)
-            _record(connection, alert, [hit for hit in kept if not hit["is_quiet"]])
-            _record(connection, alert, [hit for hit in kept if hit["is_quiet"]], is_quiet=True)
+        if hits[alert.id] or ocr_hits[alert.id]:
+            current_words = connection.scalar(_LOCK_ALERT, {"alert": alert.id}) or ()
+            valid = [hit for hit in hits[alert.id] if hit["word"] in current_words]
+            _correct_hits(connection, alert, ocr_hits[alert.id], valid)
+            _record_hits(connection, alert, [hit for hit in valid if not hit["is_quiet"]])
+            _record_hits(
+                connection, alert, [hit for hit in valid if hit["is_quiet"]], is_quiet=True
+            )
     record_mentions(connection, ads)
     return len(ads)
 
 
 def match_stored(connection: Connection) -> int:
-    """Compare a batch of stored ads with an alert that has new words; return 0 if none has."""
-    alert = connection.execute(_SCANNING).one_or_none()
+    """Scan one batch of stored ads for an alert with new words. Return 1, or 0 if none is due."""
+    alert = connection.execute(_LOCK_ALERT_TO_SCAN).one_or_none()
     if alert is None:
         return 0
-    start = dict(zip(("domain", "advertiser", "creative"), alert.scan_after, strict=True))
-    ads = connection.execute(_STORED, start).all()
+    cursor = dict(zip(("domain", "advertiser", "creative"), alert.scan_after, strict=True))
+    ads = connection.execute(_SELECT_STORED_ADS, cursor).all()
     hits = (
-        _hit(ad, alert, is_fresh=bool(ad.read_at and ad.read_at > alert.changed_at)) for ad in ads
+        _first_hit(ad, alert, is_fresh=bool(ad.read_at and ad.read_at > alert.changed_at))
+        for ad in ads
     )
-    _record(connection, alert, list(filter(None, hits)))
-    after = list(ads[-1][:3]) if len(ads) == SCAN_BATCH else None
-    connection.execute(_SCANNED, {"alert": alert.id, "after": after, "count": len(ads)})
+    _record_hits(connection, alert, list(filter(None, hits)))
+    next_cursor = list(ads[-1][:3]) if len(ads) == SCAN_BATCH else None
+    connection.execute(
+        _SAVE_SCAN_PROGRESS, {"alert": alert.id, "after": next_cursor, "count": len(ads)}
+    )
     return 1
 
 
-def _hit(ad: Row[Any], alert: Row[Any], *, is_fresh: bool) -> _Hit | None:
-    for word, said in _uses(ad, alert):
+def _first_hit(ad: Row[Any], alert: Row[Any], *, is_fresh: bool) -> _Hit | None:
+    """Return an ad's first match with an alert, or None. Only an `is_fresh` hit can be news."""
+    for word, ad_text in _find_brand_words(ad, alert):
         return {
             "target": ad.domain,
             "advertiser": ad.advertiser_id,
             "creative": ad.creative_id,
             "word": word,
-            "quote": plain(" ".join(said.split()), MAX_QUOTE),
-            "from_picture": ad.source == "picture" or said == ad.picture_text,
+            "quote": plain(" ".join(ad_text.split()), MAX_QUOTE),
+            "from_picture": ad.source == "picture" or ad_text == ad.picture_text,
             "is_fresh": is_fresh,
             "reworded_at": ad.reworded_at,
         }
     return None
 
 
-def _uses(ad: Row[Any], alert: Row[Any]) -> Iterator[tuple[str, str]]:
-    """Yield brand words with the text that has them. The brand's own address does not count."""
-    for said in ad.texts:
-        yield from ((word, said) for word in alert.words if says(said, word))
-    for said in filter(None, (ad.business, ad.display_url)):
-        domain = _domain_in(said)
+def _find_brand_words(ad: Row[Any], alert: Row[Any]) -> Iterator[tuple[str, str]]:
+    """Yield (brand word, text containing it) for an ad, ignoring the brand's own display URL."""
+    for ad_text in ad.texts:
+        yield from ((word, ad_text) for word in alert.words if says(ad_text, word))
+    for ad_text in filter(None, (ad.business, ad.display_url)):
+        domain = _cached_domain_in(ad_text)
         if domain is None or domain.name != alert.domain:
             for word in alert.words:
-                if says(said, word) or (domain and is_named(domain, word)):
-                    yield word, said
+                if says(ad_text, word) or (domain and is_named(domain, word)):
+                    yield word, ad_text
 
 
-_domain_in = lru_cache(maxsize=1_000)(domain_in)
+_cached_domain_in = lru_cache(maxsize=1_000)(domain_in)
 
 
-def _misread(
+def _read_ocr_hits(
     connection: Connection, ads: Sequence[Row[Any]], alerts: Sequence[Row[Any]]
 ) -> defaultdict[int, set[tuple[str, str]]]:
-    """Return which of these ads each alert has quoted from a picture."""
-    values = {
+    """Return, by alert ID, the (advertiser, creative) IDs of the ads quoted from a picture."""
+    params = {
         "alerts": [alert.id for alert in alerts],
         "advertisers": [ad.advertiser_id for ad in ads],
         "creatives": [ad.creative_id for ad in ads],
         "reworded": [ad.reworded_at for ad in ads],
     }
-    found = defaultdict[int, set[tuple[str, str]]](set)
-    for row in connection.execute(_MISREAD, values) if ads and alerts else ():
-        found[row.alert_id].add((row.advertiser_id, row.creative_id))
-    return found
+    ads_by_alert = defaultdict[int, set[tuple[str, str]]](set)
+    for row in connection.execute(_SELECT_OCR_HITS, params) if ads and alerts else ():
+        ads_by_alert[row.alert_id].add((row.advertiser_id, row.creative_id))
+    return ads_by_alert
 
 
-def _correct(
-    connection: Connection, alert: Row[Any], ads: set[tuple[str, str]], hits: Sequence[_Hit]
+def _correct_hits(
+    connection: Connection, alert: Row[Any], ad_keys: set[tuple[str, str]], hits: Sequence[_Hit]
 ) -> None:
-    """Quote these ads of a locked alert as they are read now, or withdraw them."""
-    said = {(hit["advertiser"], hit["creative"]): hit for hit in hits}
-    for advertiser, creative in ads:
+    """Update the quotes of re-read ads, or withdraw those without a hit. Needs the alert's lock."""
+    hits_by_ad = {(hit["advertiser"], hit["creative"]): hit for hit in hits}
+    for advertiser, creative in ad_keys:
         ad = {"alert": alert.id, "advertiser": advertiser, "creative": creative}
-        if hit := said.get((advertiser, creative)):
-            connection.execute(_REQUOTE, hit | ad)
+        if hit := hits_by_ad.get((advertiser, creative)):
+            connection.execute(_UPDATE_QUOTE, hit | ad)
         else:
-            for statement in _WITHDRAW:
+            for statement in _WITHDRAW_HIT:
                 connection.execute(text(statement), ad)
-    if ads - said.keys():
+    if ad_keys - hits_by_ad.keys():
         plan_checks(connection, alert.id)
 
 
-def _record(
+def _record_hits(
     connection: Connection, alert: Row[Any], hits: Sequence[_Hit], *, is_quiet: bool = False
 ) -> None:
-    """Store hits of a locked alert. A message takes that lock too, so it misses none of them."""
+    """Store hits. Needs the alert's lock, which notifications also take so as to miss no hit."""
     if not hits:
         return
-    values = {"alert": alert.id, "now": read_now(connection), "since": alert.changed_at}
-    known = set(connection.scalars(_KNOWN, values))
-    added = sorted({hit["advertiser"] for hit in hits} - known)[: MAX_ADVERTISERS - len(known)]
+    params = {"alert": alert.id, "now": read_now(connection), "since": alert.changed_at}
+    tracked = set(connection.scalars(_SELECT_TRACKED_IDS, params))
+    added = sorted({hit["advertiser"] for hit in hits} - tracked)[: MAX_ADVERTISERS - len(tracked)]
     if added:
-        connection.execute(_ADD_ADVERTISERS, values | {"advertisers": added, "is_quiet": is_quiet})
+        connection.execute(_ADD_ADVERTISERS, params | {"advertisers": added, "is_quiet": is_quiet})
         plan_checks(connection, alert.id)
-        known.update(added)
-    once = {(hit["advertiser"], hit["creative"]): hit for hit in reversed(hits)}
-    kept = json.dumps([hit for hit in once.values() if hit["advertiser"] in known])
-    if any(connection.scalars(_ADD_ADS, values | {"hits": kept}).all()) or (added and not is_quiet):
-        connection.execute(_HAS_NEWS, values)
+        tracked.update(added)
+    first_hits = {(hit["advertiser"], hit["creative"]): hit for hit in reversed(hits)}
+    rows = json.dumps([hit for hit in first_hits.values() if hit["advertiser"] in tracked])
+    if any(connection.scalars(_ADD_ADS, params | {"hits": rows}).all()) or (added and not is_quiet):
+        connection.execute(_SET_NEWS_TIME, params)

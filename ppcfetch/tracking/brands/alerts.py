@@ -1,4 +1,9 @@
-"""A person's alerts, one for each domain: saving them, and reviewing what they find."""
+"""Read, save and delete brand alerts, and store reviews of their findings, for the site.
+
+A user has at most one alert per domain. It searches for brand words, such as "Oak" for
+`oak.example`. Each advertiser or look-alike domain that uses a word becomes a finding, which the
+user reviews as their own, a partner, somebody else or unrelated.
+"""
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager
@@ -23,33 +28,33 @@ from ppcfetch.verdicts.store import change_own_verdicts
 from ppcfetch.words import _
 
 MAX_ALERTS = 50
-"""Of one person."""
+"""A user can have at most this many alerts."""
 
 
 @dataclass(frozen=True, slots=True)
 class Alert:
-    """An alert, as its owner sees it."""
+    """A brand alert, with the progress of its search and the number of findings by review."""
 
     id: int
     domain: DomainName
     words: Sequence[str]
     searches: Sequence[str]
-    """What the archive is asked to suggest names for."""
+    """The spellings of the words that are sent to the ad archive's name search."""
     scanned: int | None
     """How many of the stored ads have been searched so far; None once all have."""
     is_full: bool
-    """Whether the ads of further advertisers are ignored."""
+    """Whether it has reached `MAX_ADVERTISERS`, and ignores the ads of further advertisers."""
     counts: Mapping[Review, int]
     is_own: bool = True
-    """If not, a colleague has attached it to a list that the person edits."""
+    """False for a colleague's alert that is attached to a domain list which the user edits."""
 
 
 IS_FULL = f"""(
     SELECT count(said_at) >= {MAX_ADVERTISERS} FROM brand_findings WHERE alert_id = brand_alerts.id
 )"""
 
-_OWN = "user_id = :user AND domain = :domain"
-_READ = text(f"""
+_OWN_ALERT_SQL = "user_id = :user AND domain = :domain"
+_SELECT_ALERTS = text(f"""
 SELECT *, {IS_FULL} AS is_full FROM brand_alerts
 WHERE id IN ({alerts_of(":user")}) AND domain = coalesce(:domain, domain) ORDER BY domain
 """)
@@ -57,24 +62,26 @@ _LOCK_FOR_REVIEW = text(f"""
 SELECT id FROM brand_alerts WHERE id IN ({alerts_of(":user")}) AND domain = :domain
 FOR NO KEY UPDATE
 """)
-_FULL = planned_once(
+_SELECT_FULL_ALERTS = planned_once(
     f"SELECT domain FROM brand_alerts WHERE user_id = :user AND {IS_FULL} ORDER BY domain"
 )
-_LOCK = text(f"SELECT id, words FROM brand_alerts WHERE {_OWN} FOR NO KEY UPDATE")
-_DELETE = text(f"DELETE FROM brand_alerts WHERE {_OWN}")
-_CHECKED = text(f"""
+_LOCK_ALERT = text(f"SELECT id, words FROM brand_alerts WHERE {_OWN_ALERT_SQL} FOR NO KEY UPDATE")
+_DELETE_ALERT = text(f"DELETE FROM brand_alerts WHERE {_OWN_ALERT_SQL}")
+_SELECT_SCHEDULED_TARGETS = text(f"""
 SELECT target FROM brand_alerts JOIN brand_findings ON alert_id = id
-WHERE {_OWN} AND check_every IS NOT NULL
+WHERE {_OWN_ALERT_SQL} AND check_every IS NOT NULL
 """)
-_ADD = text(f"""
+_INSERT_ALERT = text(f"""
 INSERT INTO brand_alerts (user_id, domain, words, searches)
 SELECT :user, :domain, :words, :searches
 WHERE (SELECT count(*) FROM brand_alerts WHERE user_id = :user) < {MAX_ALERTS}
 RETURNING id, words
 """)
 
-# What a dropped word has found goes with it. Reviews stay, in case it is found again.
-_REWORD = (
+# Sets new words, restarts the scan of stored ads, and deletes what the removed words had found.
+# Reviews stay, in case a finding comes back. In `brand_findings`, `named` is the brand word in the
+# suspect's name, and `said_at` is when its first ad with a brand word was found.
+_REPLACE_WORDS = (
     """
     UPDATE brand_alerts SET words = :words, searches = :searches, changed_at = DEFAULT,
         scan_after = DEFAULT, scanned = 0, planned_at = NULL
@@ -89,11 +96,11 @@ _REWORD = (
     """,
     "DELETE FROM brand_findings WHERE alert_id = :alert AND (named, said_at, review) IS NULL",
 )
-_RESPELL = text("""
+_RESPELL_WORD = text("""
 WITH ads AS (UPDATE brand_ads SET word = :new WHERE alert_id = :alert AND word = :old)
 UPDATE brand_findings SET named = :new WHERE alert_id = :alert AND named = :old
 """)
-_REVIEW = text("""
+_SET_REVIEW = text("""
 UPDATE brand_findings SET review = :review WHERE alert_id = :alert AND target = :target
 """)
 
@@ -101,8 +108,10 @@ UPDATE brand_findings SET review = :review WHERE alert_id = :alert AND target = 
 def read_alerts(
     connection: Connection, user_id: int, domain: DomainName | None = None
 ) -> Sequence[Alert]:
-    """Return a person's own and attached alerts, or the one for a domain."""
-    rows = connection.execute(_READ, {"user": user_id, "domain": domain and domain.name}).all()
+    """Return a user's alerts and those attached to their lists, optionally for one domain only."""
+    rows = connection.execute(
+        _SELECT_ALERTS, {"user": user_id, "domain": domain and domain.name}
+    ).all()
     return [
         Alert(
             id=row.id,
@@ -119,12 +128,12 @@ def read_alerts(
 
 
 def read_full_alerts(connection: Connection, user_id: int) -> Sequence[DomainName]:
-    """Return the domains of a person's alerts that ignore the ads of further advertisers."""
-    return list(map(DomainName, connection.scalars(_FULL, {"user": user_id})))
+    """Return the domains of a user's alerts that have reached `MAX_ADVERTISERS`."""
+    return list(map(DomainName, connection.scalars(_SELECT_FULL_ALERTS, {"user": user_id})))
 
 
 class Alerts:
-    """Changes that people make to their own alerts. The next sweep acts on them."""
+    """Stores users' changes to brand alerts. Workers do the searching in their next sweep."""
 
     def __init__(self, engine: Engine) -> None:
         self._engine = engine
@@ -132,61 +141,70 @@ class Alerts:
     def save(
         self, user_id: int, domain: DomainName, typed: str, accounts: Mapping[str, Verdict | None]
     ) -> None:
-        """Create or change an alert, with verdicts on some accounts. Raises: NotAllowedNow."""
+        """Create or update the user's alert for a domain. Raises: NotAllowedNow.
+
+        `typed` is the comma-separated brand words. `accounts` maps advertiser IDs to the user's new
+        verdict on them (own account, partner or somebody else); None removes a verdict.
+        """
         words = parse_words(typed)
-        values = {
+        params = {
             "user": user_id,
             "domain": domain.name,
             "words": words,
             "searches": searches_for(words),
         }
-        with self._changing(user_id, domain) as connection:
+        with self._transaction(user_id, domain) as connection:
             count_alone(connection, user_id)
-            alert = connection.execute(_LOCK, values).first()
-            alert = alert or connection.execute(_ADD, values).first()
+            alert = connection.execute(_LOCK_ALERT, params).first()
+            alert = alert or connection.execute(_INSERT_ALERT, params).first()
             if alert is None:
-                sentence = _("You already have {} brand alerts, the maximum.")
-                raise NotAllowedNow(sentence.format(MAX_ALERTS))
+                message = _("You already have {} brand alerts, the maximum.")
+                raise NotAllowedNow(message.format(MAX_ALERTS))
             if set(alert.words) != set(words):
-                _respell(connection, alert.id, alert.words, words)
-                for statement in _REWORD:
-                    connection.execute(text(statement), values | {"alert": alert.id})
+                _respell_findings(connection, alert.id, alert.words, words)
+                for statement in _REPLACE_WORDS:
+                    connection.execute(text(statement), params | {"alert": alert.id})
             change_own_verdicts(connection, domain, accounts, user_id)
             plan_checks(connection, alert.id)
 
     def review(
         self, user_id: int, domain: DomainName, targets: Collection[DomainName], review: Review
     ) -> None:
-        """Store one review of some findings, all or none. Raises: NotFound."""
+        """Give several findings the same review, atomically. Raises: NotFound."""
         verdict = review.verdict
-        with self._changing(user_id, domain) as connection:
-            alert = connection.scalar(_LOCK_FOR_REVIEW, {"user": user_id, "domain": domain.name})
+        with self._transaction(user_id, domain) as connection:
+            alert_id = connection.scalar(_LOCK_FOR_REVIEW, {"user": user_id, "domain": domain.name})
             for target in targets:
-                is_kept = review is not Review.UNKNOWN and not (target.advertiser_id and verdict)
-                kept = review.value if is_kept else None
-                values = {"alert": alert, "target": target.name, "review": kept}
-                if not connection.execute(_REVIEW, values).rowcount:
+                # An advertiser's review is stored as a verdict below, unless it is "unrelated".
+                on_row = review is not Review.UNKNOWN and not (target.advertiser_id and verdict)
+                row_review = review.value if on_row else None
+                params = {"alert": alert_id, "target": target.name, "review": row_review}
+                if not connection.execute(_SET_REVIEW, params).rowcount:
                     raise NotFound(f"{target} is no finding of this alert")
             verdicts = {target.name: verdict for target in targets if target.advertiser_id}
             change_own_verdicts(connection, domain, verdicts, user_id)
-            plan_checks(connection, alert)
+            plan_checks(connection, alert_id)
 
     def delete(self, user_id: int, domain: DomainName) -> None:
         """Delete an alert with its findings. Verdicts stay."""
-        with self._changing(user_id, domain) as connection:
-            connection.execute(_DELETE, {"user": user_id, "domain": domain.name})
+        with self._transaction(user_id, domain) as connection:
+            connection.execute(_DELETE_ALERT, {"user": user_id, "domain": domain.name})
 
     @contextmanager
-    def _changing(self, user_id: int, domain: DomainName) -> Iterator[Connection]:
-        """Lend a transaction, then cancel the alert's checks that nobody wants any more."""
+    def _transaction(self, user_id: int, domain: DomainName) -> Iterator[Connection]:
+        """Yield a transaction; after it, cancel the alert's checks that are no longer needed."""
         with translated(), self._engine.begin() as connection:
-            checked = connection.scalars(_CHECKED, {"user": user_id, "domain": domain.name}).all()
+            targets = connection.scalars(
+                _SELECT_SCHEDULED_TARGETS, {"user": user_id, "domain": domain.name}
+            ).all()
             yield connection
-        cancel_orphans(self._engine, user_id, [domain.name, *checked])
+        cancel_orphans(self._engine, user_id, [domain.name, *targets])
 
 
-def _respell(connection: Connection, alert: int, before: Sequence[str], now: Sequence[str]) -> None:
+def _respell_findings(
+    connection: Connection, alert_id: int, old_words: Sequence[str], new_words: Sequence[str]
+) -> None:
     """Let a word keep its findings if only case or accents have changed."""
-    for old, new in product(before, now):
+    for old, new in product(old_words, new_words):
         if old != new and parts_of(old) == parts_of(new):
-            connection.execute(_RESPELL, {"alert": alert, "old": old, "new": new})
+            connection.execute(_RESPELL_WORD, {"alert": alert_id, "old": old, "new": new})

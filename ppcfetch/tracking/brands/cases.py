@@ -1,4 +1,9 @@
-"""The case against one advertiser: its ads that use a brand, or lead to a look-alike domain."""
+"""Read the case against a brand alert's suspect, for the case page and its evidence download.
+
+A suspect is an advertiser or a look-alike domain (`oak-outlet.example`) that uses a brand word; a
+finding is its entry in the alert. An advertiser's case consists of its ads that contain a brand
+word or lead to a look-alike. A `DomainName` holds either a domain or an advertiser's ID.
+"""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -19,33 +24,33 @@ from ppcfetch.verdicts.store import own_verdict_sql
 from ppcfetch.words import plain
 
 MAX_ADS = 10_000
-"""In a case, the most recently shown."""
+"""A case includes at most this many ads, the most recently shown."""
 MAX_PAYERS = 50
-"""Of a look-alike domain, the largest."""
+"""At most this many advertisers of a look-alike domain are listed, the largest."""
 
-_ALERT = text(f"""
+_SELECT_ALERT = text(f"""
 SELECT id, words FROM brand_alerts WHERE id IN ({alerts_of(":user")}) AND domain = :brand
 """)
 
-_ITS_OWN = f"""(target = :target OR target IN (
+_IN_CASE_SQL = f"""(target = :target OR target IN (
     SELECT paying.domain FROM domain_advertisers paying
     WHERE advertiser_id = :target AND {is_domain_sql("paying.domain")}
 ))"""
-"""Whether a finding is the suspect, or a domain that it pays for."""
+"""True for the finding of the suspect itself, and for those of domains that it advertises."""
 
-_FINDINGS = text(f"""
+_SELECT_FINDINGS = text(f"""
 SELECT target, name, named, review FROM ({FINDINGS}) finding
-WHERE alert_id = :alert AND {_ITS_OWN} ORDER BY target
+WHERE alert_id = :alert AND {_IN_CASE_SQL} ORDER BY target
 """)
 
-_ADVERTISER = text(f"""
+_SELECT_SUSPECT = text(f"""
 SELECT (SELECT name FROM advertisers WHERE advertiser_id = :target) AS name,
     (SELECT political FROM advertisers WHERE advertiser_id = :target) IS true AS is_political,
     (SELECT checked_at FROM domains WHERE domain = :target) AS checked_at,
     {own_verdict_sql(":brand", ":target", ":user")} AS verdict
 """)
 
-_ADS = text(f"""
+_SELECT_CASE_ADS = text(f"""
 WITH chosen AS (
     SELECT creative_id, true AS has_word FROM brand_ads
     WHERE alert_id = :alert AND advertiser_id = :target
@@ -60,8 +65,9 @@ SELECT creative_id, bool_or(has_word) AS has_word FROM chosen CROSS JOIN LATERAL
 GROUP BY creative_id ORDER BY max(last_shown) DESC NULLS LAST, creative_id LIMIT {MAX_ADS}
 """)
 
-# The copy under a domain says where the ad leads.
-_SHOWN = text(f"""
+# One row per requested ad, with its content and quote. An ad can be stored under both its
+# advertiser and a domain; the domain's copy is preferred, because it shows where the ad leads.
+_SELECT_EXHIBITS = text(f"""
 SELECT kept.*, advertisers.name, {CONTENT}, hit.word, hit.quote, hit.from_picture
 FROM unnest(CAST(:creatives AS text[])) WITH ORDINALITY AS wanted (id, place)
 CROSS JOIN LATERAL (
@@ -75,29 +81,29 @@ LEFT JOIN brand_ads hit
 ORDER BY wanted.place
 """)
 
-_PAYERS = text(f"""
+_SELECT_ADVERTISERS = text(f"""
 SELECT advertiser_id, name, ads FROM domain_advertisers LEFT JOIN advertisers USING (advertiser_id)
 WHERE domain = :target ORDER BY ads DESC, advertiser_id LIMIT {MAX_PAYERS}
 """)
 
-_STANDINGS = text(f"""
+_SELECT_STATUSES = text(f"""
 SELECT domain, {own_verdict_sql("alert.domain", ":target", ":user")} AS verdict, found.*
 FROM brand_alerts alert CROSS JOIN LATERAL (
     SELECT count(*) > 0 AS has_case,
         bool_or(target = :target AND review = 'unrelated') IS true AS is_unrelated,
         bool_or(review = 'other') IS true AS has_marked_look_alike
     FROM brand_findings
-    WHERE alert_id = alert.id AND (said_at IS NOT NULL OR named IS NOT NULL) AND {_ITS_OWN}
+    WHERE alert_id = alert.id AND (said_at IS NOT NULL OR named IS NOT NULL) AND {_IN_CASE_SQL}
 ) found
 WHERE alert.id IN ({alerts_of(":user")}) ORDER BY domain
 """)
 
-_SUSPECT = {Review.UNKNOWN, Review.OTHER}
+_UNCLEARED = {Review.UNKNOWN, Review.OTHER}
 
 
 @dataclass(frozen=True, slots=True)
 class Case:
-    """What an alert holds against a suspect."""
+    """The findings and ads that a brand alert has collected about one suspect."""
 
     alert_id: int
     brand: DomainName
@@ -106,20 +112,20 @@ class Case:
     name: str
     review: Review
     named: str | None
-    """The brand word in its name."""
+    """The brand word in the suspect's name, if any."""
     findings: Sequence[DomainName]
     """What a review of the case applies to: the suspect, and the look-alikes that it pays for."""
     ads: Sequence[str] = ()
     """The IDs of an advertiser's ads in the case, the most recently shown first."""
     with_word: int = 0
-    """How many of them have a brand word. The others only lead to a look-alike."""
+    """How many of `ads` contain a brand word. The others only lead to a look-alike."""
     checked_at: datetime | None = None
     is_political: bool = False
 
     @property
     def look_alikes(self) -> Sequence[DomainName]:
         """The domains among the findings."""
-        return [one for one in self.findings if not one.advertiser_id]
+        return [target for target in self.findings if not target.advertiser_id]
 
 
 @dataclass(frozen=True, slots=True)
@@ -128,90 +134,97 @@ class Exhibit:
 
     stored: StoredAd
     quote: Quote | None
-    """What it said when it was found; None if it only leads to a look-alike."""
+    """The text with the brand word, as it was found; None if the ad only leads to a look-alike."""
 
 
 @dataclass(frozen=True, slots=True)
 class Standing:
-    """How an advertiser stands with one of a person's alerts."""
+    """An advertiser's status in the user's brand alert for `domain`."""
 
     domain: DomainName
     verdict: Verdict | None
-    """The person's own, which may be about a look-alike domain that it pays for."""
+    """How the user classified the advertiser, or else a look-alike domain that it advertises."""
     has_case: bool
     is_unrelated: bool
 
 
 def read_standings(connection: Connection, user_id: int, advertiser_id: str) -> Sequence[Standing]:
-    """Return how an advertiser stands with each alert of a person."""
+    """Return an advertiser's status in each brand alert that a user sees."""
     return [
         Standing(
             domain=DomainName(row.domain),
-            verdict=_verdict(row),
+            verdict=_effective_verdict(row),
             has_case=row.has_case,
             is_unrelated=row.is_unrelated and not row.verdict,
         )
-        for row in connection.execute(_STANDINGS, {"user": user_id, "target": advertiser_id})
+        for row in connection.execute(_SELECT_STATUSES, {"user": user_id, "target": advertiser_id})
     ]
 
 
-def _verdict(standing: Row[Any]) -> Verdict | None:
-    if standing.verdict:
-        return Verdict(standing.verdict)
-    return Verdict.OTHER if standing.has_marked_look_alike and not standing.is_unrelated else None
+def _effective_verdict(row: Row[Any]) -> Verdict | None:
+    if row.verdict:
+        return Verdict(row.verdict)
+    return Verdict.OTHER if row.has_marked_look_alike and not row.is_unrelated else None
 
 
 def read_case(connection: Connection, user_id: int, brand: DomainName, suspect: DomainName) -> Case:
-    """Return the case of a finding, or of a payer of one.
+    """Return the case of a suspect, or of an advertiser of a look-alike domain.
 
-    A domain has no ads of its own: they are in the cases of its payers. Raises: NotFound.
+    A domain's case has no ads: they are in the cases of its advertisers. Raises: NotFound.
     """
-    values: dict[str, object] = {"user": user_id, "brand": brand.name, "target": suspect.name}
-    alert = connection.execute(_ALERT, values).first()
-    values["alert"] = alert and alert.id
-    found = {row.target: row for row in connection.execute(_FINDINGS, values)}
-    if alert is None or not found:
+    params: dict[str, object] = {"user": user_id, "brand": brand.name, "target": suspect.name}
+    alert = connection.execute(_SELECT_ALERT, params).first()
+    params["alert"] = alert and alert.id
+    rows = {row.target: row for row in connection.execute(_SELECT_FINDINGS, params)}
+    if alert is None or not rows:
         raise NotFound(f"your brand alert for {brand} has not found {suspect}")
-    own, about = found.get(suspect.name), connection.execute(_ADVERTISER, values).one()
-    of_domains = min((row.review for row in found.values()), key=lambda one: one not in _SUSPECT)
-    review = Review(own.review if own else about.verdict or of_domains)
-    # An agency may also work for a namesake that was cleared.
+    # `direct` is the suspect's own finding, or None if it only advertises a look-alike.
+    direct, details = rows.get(suspect.name), connection.execute(_SELECT_SUSPECT, params).one()
+    worst_review = min(
+        (row.review for row in rows.values()), key=lambda value: value not in _UNCLEARED
+    )
+    review = Review(direct.review if direct else details.verdict or worst_review)
+    # While the suspect is not cleared, omit its domains that the user has cleared: an agency may
+    # also work for an innocent company of the same name.
     findings = [
         DomainName(target)
-        for target, row in found.items()
-        if row is own or row.review in _SUSPECT or row.review == review or review not in _SUSPECT
-    ] or list(map(DomainName, found))
-    domains = [one.name for one in findings if not one.advertiser_id]
-    ads = connection.execute(_ADS, {**values, "domains": domains}).all()
+        for target, row in rows.items()
+        if row is direct
+        or row.review in _UNCLEARED
+        or row.review == review
+        or review not in _UNCLEARED
+    ] or list(map(DomainName, rows))
+    domains = [target.name for target in findings if not target.advertiser_id]
+    ads = connection.execute(_SELECT_CASE_ADS, {**params, "domains": domains}).all()
     return Case(
         alert_id=alert.id,
         brand=brand,
         words=alert.words,
         suspect=suspect,
-        name=plain(own.name if own else about.name) or suspect.unicode,
+        name=plain(direct.name if direct else details.name) or suspect.unicode,
         review=review,
-        named=own.named if own else None,
+        named=direct.named if direct else None,
         findings=findings,
         ads=[row.creative_id for row in ads],
         with_word=sum(row.has_word for row in ads),
-        checked_at=about.checked_at,
-        is_political=about.is_political,
+        checked_at=details.checked_at,
+        is_political=details.is_political,
     )
 
 
 def read_exhibits(connection: Connection, case: Case, ads: Sequence[str]) -> Sequence[Exhibit]:
-    """Return some ads of a case, in the same order."""
-    values = {"alert": case.alert_id, "target": case.suspect.name, "creatives": list(ads)}
+    """Return the ads of a case that have the given creative IDs, in the order of the IDs."""
+    params = {"alert": case.alert_id, "target": case.suspect.name, "creatives": list(ads)}
     return [
         Exhibit(
             stored_ad(row),
             Quote(row.creative_id, row.word, row.quote, row.from_picture) if row.word else None,
         )
-        for row in connection.execute(_SHOWN, values)
+        for row in connection.execute(_SELECT_EXHIBITS, params)
     ]
 
 
 def read_payers_of(connection: Connection, domain: DomainName) -> Mapping[str, tuple[str, int]]:
     """Return the name and the number of ads of a look-alike's advertisers, by ID."""
-    rows = connection.execute(_PAYERS, {"target": domain.name})
+    rows = connection.execute(_SELECT_ADVERTISERS, {"target": domain.name})
     return {row.advertiser_id: (plain(row.name) or row.advertiser_id, row.ads) for row in rows}

@@ -1,4 +1,4 @@
-"""What a sweep does for brand alerts."""
+"""The background work for brand alerts, run in each sweep (a worker's periodic maintenance)."""
 
 import time
 from collections.abc import Callable
@@ -20,26 +20,28 @@ def update_alerts(
     *,
     searches_names: bool = True,
 ) -> int:
-    """Work in batches for this long, at least one of each kind; return how many there were.
+    """Search ads and names for brand words in batches, and return the number of batches run.
 
-    Without `searches_names`, the source is not asked for look-alikes.
+    Stops after the time `length`, but gives each kind of work at least one batch. `pages_per_day`
+    is each user's allowance of requests. Without `searches_names`, no name searches are requested.
     Raises: DatabaseUnavailable.
     """
 
-    def has_worked(step: Callable[[Connection], int]) -> bool:
+    def run_batch(step: Callable[[Connection], int]) -> bool:
         with translated(), engine.begin() as connection:
             return step(connection) > 0
 
     stop_giants(engine)
-    end, batches = time.monotonic() + length.total_seconds(), 0
+    deadline, batches = time.monotonic() + length.total_seconds(), 0
     steps: list[Callable[[Connection], int]] = [
         search_stored,
         match_queued,
         match_stored,
         partial(update_suspects, pages_per_day=pages_per_day, searches_names=searches_names),
     ]
-    while steps := list(filter(has_worked, steps)):
+    # A step drops out once it finds nothing to do.
+    while steps := list(filter(run_batch, steps)):
         batches += len(steps)
-        if time.monotonic() >= end:
+        if time.monotonic() >= deadline:
             break
     return batches

@@ -1,4 +1,8 @@
-"""Findings by company, the worst first. A look-alike domain belongs to the advertiser who pays."""
+"""Group the findings of brand alerts by company and rank them, for the inbox and review pages.
+
+A finding is an advertiser or a look-alike domain (`oak-outlet.example`) that uses a brand word. A
+company is an advertiser together with the look-alike domains that it advertises.
+"""
 
 from collections import defaultdict
 from collections.abc import Sequence
@@ -14,8 +18,9 @@ from ppcfetch.tracking.lists.rivalries import read_rivals_of
 from ppcfetch.tracking.scope import alerts_of
 from ppcfetch.verdicts.rule import YEAR
 
-# A namesake has the word in its name, has long advertised, and never for the brand's domain.
-_SUSPECTS = planned_once(f"""
+# One row per finding with the given review, with the fields of `Suspect`. `paid` assigns each
+# look-alike domain to its largest advertiser among those findings.
+_SELECT_SUSPECTS = planned_once(f"""
 WITH finding AS MATERIALIZED (
     SELECT every.*, brand.domain AS brand
     FROM brand_alerts brand
@@ -40,7 +45,7 @@ FROM finding LEFT JOIN paid USING (alert_id, target)
 ORDER BY found_at DESC, target, brand
 """)
 
-_PAID = planned_once("""
+_SELECT_ADVERTISED_DOMAINS = planned_once("""
 SELECT domain, advertiser_id FROM domain_advertisers
 WHERE domain = ANY(CAST(:domains AS text[])) AND advertiser_id = ANY(CAST(:ids AS text[]))
 """)
@@ -48,16 +53,20 @@ WHERE domain = ANY(CAST(:domains AS text[])) AND advertiser_id = ANY(CAST(:ids A
 
 @dataclass(frozen=True, slots=True)
 class Suspect:
-    """A finding, as far as its place among the others depends on it."""
+    """The facts about a finding that are needed to group and rank it."""
 
     alert_id: int
     brand: str
     target: str
     company: str
-    """The advertiser, or a domain whose advertiser is no finding with the same review."""
+    """The advertiser's ID, or the domain itself if none of its advertisers is a finding with the
+    same review."""
     brand_ads: int
+    """The number of its ads that contain a brand word."""
     has_ads: bool
     is_namesake: bool
+    """Whether it probably just shares the name: the brand word is in its name, and it began to
+    advertise over a year ago, but never for the brand's domain."""
 
 
 def read_companies(
@@ -66,46 +75,57 @@ def read_companies(
     review: Review = Review.UNKNOWN,
     alert_id: int | None = None,
 ) -> Sequence[Sequence[Suspect]]:
-    """Return the findings of a person's alerts, or of one, grouped by company.
+    """Return the findings of a user's alerts, or only of `alert_id`, grouped by company.
 
-    Those with most ads that use the brand come first, namesakes and those without ads last.
+    Companies with the most ads that use the brand come first; namesakes and companies without ads
+    come last.
     """
-    values = {"user": user_id, "alert": alert_id, "review": review.value, "year": YEAR}
+    params = {"user": user_id, "alert": alert_id, "review": review.value, "year": YEAR}
     companies = defaultdict(list)
-    for row in connection.execute(_SUSPECTS, values):
+    for row in connection.execute(_SELECT_SUSPECTS, params):
         companies[row.company].append(Suspect(*row))
-    return sorted(companies.values(), key=_harmlessness)
+    return sorted(companies.values(), key=_sort_key)
 
 
 def without_listed_rivals(
     connection: Connection, user_id: int, companies: Sequence[Sequence[Suspect]]
 ) -> Sequence[Sequence[Suspect]]:
-    """Leave out a brand's listed rivals and their own accounts, unless they pay for ads to it."""
-    suspects = [one for company in companies for one in company]
+    """Drop suspects that the user's lists name as the brand's rivals, or that such a rival owns.
+
+    An advertiser stays if it also runs ads that lead to the brand's domain.
+    """
+    suspects = [suspect for company in companies for suspect in company]
     rivals = (
-        read_rivals_of(connection, user_id, {one.brand for one in suspects}) if suspects else {}
+        read_rivals_of(connection, user_id, {suspect.brand for suspect in suspects})
+        if suspects
+        else {}
     )
     if not any(rivals.values()):
         return companies
-    values = {
+    params = {
         "domains": [*set(rivals).union(*rivals.values())],
-        "ids": [one.target for one in suspects],
+        "ids": [suspect.target for suspect in suspects],
     }
-    paid = {(row.domain, row.advertiser_id) for row in connection.execute(_PAID, values)}
-    owned = defaultdict(set)
-    for domain, advertiser in read_own_accounts(connection, paid, user_id):
-        owned[advertiser].add(domain)
+    advertised = {
+        (row.domain, row.advertiser_id)
+        for row in connection.execute(_SELECT_ADVERTISED_DOMAINS, params)
+    }
+    owned_domains = defaultdict(set)
+    for domain, advertiser in read_own_accounts(connection, advertised, user_id):
+        owned_domains[advertiser].add(domain)
 
-    def is_asked(one: Suspect) -> bool:
-        is_rival = rivals[one.brand] & {one.target, *owned[one.target]}
-        return not is_rival or (one.brand, one.target) in paid
+    def needs_review(suspect: Suspect) -> bool:
+        is_rival = rivals[suspect.brand] & {suspect.target, *owned_domains[suspect.target]}
+        return not is_rival or (suspect.brand, suspect.target) in advertised
 
-    return [asked for company in companies if (asked := list(filter(is_asked, company)))]
+    return [
+        to_review for company in companies if (to_review := list(filter(needs_review, company)))
+    ]
 
 
-def _harmlessness(company: Sequence[Suspect]) -> tuple[bool, bool, int]:
+def _sort_key(company: Sequence[Suspect]) -> tuple[bool, bool, int]:
     return (
-        not any(one.has_ads or one.brand_ads for one in company),
-        any(one.is_namesake for one in company),
-        -sum(one.brand_ads for one in company),
+        not any(suspect.has_ads or suspect.brand_ads for suspect in company),
+        any(suspect.is_namesake for suspect in company),
+        -sum(suspect.brand_ads for suspect in company),
     )

@@ -1,4 +1,10 @@
-"""Read what alerts have found: advertisers and domains, each with its review."""
+"""Read the findings of brand alerts, and provide the SQL that the rest of the package shares.
+
+A finding is an advertiser or a look-alike domain (`oak-outlet.example`) that uses a brand word, in
+its ads or in its name. The user reviews each finding. "Own", "partner" and "unrelated" clear it;
+"other" (somebody else) confirms it. All but "unrelated" double as verdicts, which say whose account
+an advertiser is for a domain (see `ppcfetch.verdicts`).
+"""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -19,22 +25,23 @@ from ppcfetch.words import plain
 
 PAGE = 25
 SHOWN = 3
-"""Quotations and payers of a finding."""
+"""A finding shows at most this many quotes, and this many advertisers."""
 
 
 class Review(StrEnum):
-    """What the owner of an alert has said about a finding."""
+    """How the owner of an alert has classified a finding."""
 
     UNKNOWN = "unknown"
     OTHER = Verdict.OTHER.value
     OWN = Verdict.OWN.value
     PARTNER = Verdict.PARTNER.value
     UNRELATED = "unrelated"
-    """A namesake. This is no verdict: it says nothing about who may advertise the domain."""
+    """It only shares the name. Not a verdict: it says nothing about who may advertise the
+    domain."""
 
     @property
     def verdict(self) -> Verdict | None:
-        """The verdict that this mark gives to an advertiser."""
+        """The verdict that this review gives to an advertiser, if any."""
         return None if self in {Review.UNKNOWN, Review.UNRELATED} else Verdict(self.value)
 
 
@@ -56,10 +63,10 @@ class Finding:
     name: str
     review: Review
     named: str | None
-    """The brand word in its name, if the archive has suggested it."""
+    """The brand word in its name, if the ad archive's name search has found it."""
     found_at: datetime
     ads: int
-    """Those with a brand word."""
+    """The number of its ads that contain a brand word."""
     quotes: Sequence[Quote]
     payers: Mapping[str, str]
     """The names of a domain's largest advertisers, by ID."""
@@ -70,7 +77,7 @@ class Finding:
     account: Account = Account()
     """Whose account an advertiser is for the brand's domain. Only `review` silences the alert."""
     twin_name: str | None = None
-    """Its name with a part of its ID, if another advertiser has the same."""
+    """Its name plus part of its ID, if another advertiser has the same name."""
     is_political: bool = False
     """Whether it is a political advertiser, whose political ads no check finds."""
 
@@ -78,8 +85,9 @@ class Finding:
 SUSPECT = "('unknown', 'other')"
 """The reviews with which a finding is still checked and reported."""
 
-# A domain without a review follows its advertisers, once all of them have one.
-_BY_PAYERS = f"""
+# An unreviewed domain inherits the review of its advertisers, once all of them are reviewed. If
+# they differ, `min` makes 'other' win.
+_ADVERTISERS_REVIEW_SQL = f"""
 SELECT CASE WHEN bool_and(review <> 'unknown') THEN min(review) END FROM (
     SELECT coalesce({own_verdict_sql("alert.domain", "paying.advertiser_id", "alert.user_id")}, (
         SELECT review FROM brand_findings
@@ -90,9 +98,9 @@ SELECT CASE WHEN bool_and(review <> 'unknown') THEN min(review) END FROM (
 ) payers
 """
 
-# Whoever advertises a domain that is marked as somebody else is that too. Clearing is not passed
-# on this way: anybody can buy an ad to a cleared domain.
-_BY_LOOK_ALIKE = """
+# An advertiser inherits the review 'other' from a domain that it advertises. Reviews that clear a
+# domain are not inherited, because anybody can buy an ad that leads to a cleared domain.
+_LOOK_ALIKE_REVIEW_SQL = """
 SELECT 'other' FROM domain_advertisers paying
 JOIN brand_findings marked ON marked.alert_id = alert.id AND marked.target = paying.domain
 WHERE paying.advertiser_id = found.target AND marked.review = 'other' LIMIT 1
@@ -105,14 +113,14 @@ FROM brand_alerts alert JOIN brand_findings marked ON alert_id = alert.id AND re
 JOIN domain_advertisers paying ON paying.domain = marked.target
 WHERE {own_verdict_sql("alert.domain", "paying.advertiser_id", "alert.user_id")} IS NULL
 """
-"""Those who are somebody else because they advertise a marked domain, like `MARKED_OTHER`."""
+"""Selects the advertisers that inherit 'other' from a look-alike; compare `MARKED_OTHER`."""
 
 FINDINGS = f"""
 SELECT alert_id, target, found.found_at, said_at, check_every,
     coalesce(known.name, found.name) AS name, named,
     coalesce(
         {own_verdict_sql("alert.domain", "found.target", "alert.user_id")},
-        found.review, ({_BY_PAYERS}), ({_BY_LOOK_ALIKE}), 'unknown'
+        found.review, ({_ADVERTISERS_REVIEW_SQL}), ({_LOOK_ALIKE_REVIEW_SQL}), 'unknown'
     ) AS review
 FROM brand_findings found JOIN brand_alerts alert ON alert.id = alert_id
 LEFT JOIN LATERAL (
@@ -120,12 +128,14 @@ LEFT JOIN LATERAL (
 ) known ON true
 WHERE said_at IS NOT NULL OR named IS NOT NULL
 """
-"""Findings as their owner sees them. Only their own mark clears one."""
+"""One row per finding, with its effective review. Only the alert owner's reviews clear a finding.
+`said_at` is when its first ad with a brand word was found."""
 
 ITS_ADS = "brand_ads WHERE alert_id = finding.alert_id AND advertiser_id = finding.target"
 QUOTE = "jsonb_build_array(creative_id, word, quote, from_picture)"
 
-_READ = f"""
+# One row per finding that matches the filter `{chosen}`, with the columns for a `Finding`.
+_DETAILS_SQL = f"""
 SELECT finding.*, checked_at, coalesce(domains.ads, 0) AS stored_ads,
     (SELECT political FROM advertisers WHERE advertiser_id = target) IS true AS is_political,
     attempted_at > coalesce(checked_at, '-infinity') AS is_failing,
@@ -146,19 +156,21 @@ FROM (
 ) finding LEFT JOIN domains ON domains.domain = target
 ORDER BY found_at DESC, target
 """
-_NEWEST = f"review = :review ORDER BY found_at DESC, target LIMIT {PAGE} OFFSET :skipped"
-_PAGE = text(_READ.format(chosen=_NEWEST))
-_CHOSEN = planned_once(_READ.format(chosen="target = ANY(CAST(:targets AS text[]))"))
+_PAGE_FILTER_SQL = f"review = :review ORDER BY found_at DESC, target LIMIT {PAGE} OFFSET :skipped"
+_SELECT_PAGE = text(_DETAILS_SQL.format(chosen=_PAGE_FILTER_SQL))
+_SELECT_BY_TARGET = planned_once(
+    _DETAILS_SQL.format(chosen="target = ANY(CAST(:targets AS text[]))")
+)
 
-_ALERT = planned_once("SELECT domain, user_id FROM brand_alerts WHERE id = :alert")
-_COUNTS = text(
+_SELECT_ALERT = planned_once("SELECT domain, user_id FROM brand_alerts WHERE id = :alert")
+_COUNT_BY_REVIEW = text(
     f"SELECT review, count(*) FROM ({FINDINGS}) every WHERE alert_id = :alert GROUP BY 1"
 )
 
 
 def count_findings(connection: Connection, alert_id: int) -> Mapping[Review, int]:
     """Return how many findings have each review."""
-    counts = {row[0]: row[1] for row in connection.execute(_COUNTS, {"alert": alert_id})}
+    counts = {row[0]: row[1] for row in connection.execute(_COUNT_BY_REVIEW, {"alert": alert_id})}
     return {review: counts.get(review, 0) for review in Review}
 
 
@@ -166,43 +178,48 @@ def read_findings(
     connection: Connection, alert_id: int, review: Review, page: int = 1
 ) -> Sequence[Finding]:
     """Return a page of the findings with one review, the newest first."""
-    values = {"alert": alert_id, "review": review.value, "skipped": (page - 1) * PAGE}
-    return _read(connection, _PAGE, values)
+    params = {"alert": alert_id, "review": review.value, "skipped": (page - 1) * PAGE}
+    return _query_findings(connection, _SELECT_PAGE, params)
 
 
 def read_chosen(connection: Connection, alert_id: int, targets: Sequence[str]) -> Sequence[Finding]:
-    """Return the findings of an alert among some advertisers and domains."""
-    return _read(connection, _CHOSEN, {"alert": alert_id, "targets": list(targets)})
+    """Return an alert's findings for the given advertiser IDs and domains."""
+    return _query_findings(
+        connection, _SELECT_BY_TARGET, {"alert": alert_id, "targets": list(targets)}
+    )
 
 
-def _read(
-    connection: Connection, statement: TextClause, values: Mapping[str, object]
+def _query_findings(
+    connection: Connection, statement: TextClause, params: Mapping[str, object]
 ) -> Sequence[Finding]:
-    findings = [_finding(row) for row in connection.execute(statement, values)]
-    alert = connection.execute(_ALERT, values).first()
+    """Run a query for findings, then add each advertiser's account and unambiguous name."""
+    findings = [_finding_from_row(row) for row in connection.execute(statement, params)]
+    alert = connection.execute(_SELECT_ALERT, params).first()
     if alert is None:
         return []
-    names = {one.target.name: one.name for one in findings if one.target.advertiser_id}
+    names = {
+        finding.target.name: finding.name for finding in findings if finding.target.advertiser_id
+    }
     accounts = read_accounts(connection, [(alert.domain, key) for key in names], alert.user_id)
-    payers = {key: name for one in findings for key, name in one.payers.items()}
-    twins = read_twins(connection, payers | names)
+    advertiser_names = {key: name for finding in findings for key, name in finding.payers.items()}
+    unique_names = read_twins(connection, advertiser_names | names)
     return [
         replace(
-            one,
-            account=accounts.get((alert.domain, one.target.name), Account()),
-            twin_name=twins.get(one.target.name),
-            payers={key: twins.get(key, name) for key, name in one.payers.items()},
+            finding,
+            account=accounts.get((alert.domain, finding.target.name), Account()),
+            twin_name=unique_names.get(finding.target.name),
+            payers={key: unique_names.get(key, name) for key, name in finding.payers.items()},
         )
-        for one in findings
+        for finding in findings
     ]
 
 
 def name_in(row: Row[Any]) -> str:
-    """Return what a row of `FINDINGS` is called."""
+    """Return the display name for a row of `FINDINGS`: the advertiser's name, else the target."""
     return plain(row.name) or DomainName(row.target).unicode
 
 
-def _finding(row: Row[Any]) -> Finding:
+def _finding_from_row(row: Row[Any]) -> Finding:
     return Finding(
         target=DomainName(row.target),
         name=name_in(row),
@@ -210,7 +227,7 @@ def _finding(row: Row[Any]) -> Finding:
         named=row.named,
         found_at=row.found_at,
         ads=row.ads,
-        quotes=[Quote(*one) for one in row.quotes],
+        quotes=[Quote(*fields) for fields in row.quotes],
         payers={advertiser: plain(name) or advertiser for advertiser, name in row.payers},
         stored_ads=row.stored_ads,
         is_political=row.is_political,

@@ -1,4 +1,7 @@
-"""Show where a text has brand words. Only `matching` decides what counts, so both agree."""
+"""Locate a brand alert's words in an ad's text, so that the site can highlight them.
+
+Positions are found by calling `matching` on substrings, so highlights always agree with the alert.
+"""
 
 import re
 import unicodedata
@@ -8,31 +11,34 @@ from collections.abc import Iterator, Sequence
 from ppcfetch.domains.targets import domain_in
 from ppcfetch.tracking.brands.matching import is_named, says
 
-_ADDRESS = re.compile(r"[\w-]+(?:\.[\w-]+)+")
+_HOSTNAME_PATTERN = re.compile(r"[\w-]+(?:\.[\w-]+)+")
 _UNSPACED_SCRIPTS = ("THAI", "LAO", "MYANMAR", "KHMER", "CJK", "HIRAGANA", "KATAKANA", "HANGUL")
 
 
 def find_brand(text: str, words: Sequence[str]) -> Iterator[tuple[str, bool]]:
-    """Yield the parts of a text, each with whether it is a brand word or a domain with one."""
-    spans = [span for word in words if says(text, word) for span in _spans(text, word)]
-    for address in _ADDRESS.finditer(text):
-        domain = domain_in(address[0])
+    """Split a text into (part, is_brand) pairs: "Buy Oak" gives ("Buy ", False), ("Oak", True).
+
+    A domain that contains a brand word is one part.
+    """
+    spans = [span for word in words if says(text, word) for span in _word_spans(text, word)]
+    for hostname in _HOSTNAME_PATTERN.finditer(text):
+        domain = domain_in(hostname[0])
         if domain and any(is_named(domain, word) for word in words):
-            spans.append(address.span())
-    done = 0
+            spans.append(hostname.span())
+    offset = 0
     for start, end in sorted(spans, key=lambda span: (span[0], -span[1])):
-        if start > done:
-            yield text[done:start], False
-        if end > done:
-            yield text[max(start, done) : end], True
-            done = end
-    if text[done:]:
-        yield text[done:], False
+        if start > offset:
+            yield text[offset:start], False
+        if end > offset:
+            yield text[max(start, offset) : end], True
+            offset = end
+    if text[offset:]:
+        yield text[offset:], False
 
 
-def _spans(text: str, word: str) -> Iterator[tuple[int, int]]:
-    """Yield the shortest runs of whole words that say a brand word."""
-    edges = [place for place in range(len(text) + 1) if _is_edge(text, place)]
+def _word_spans(text: str, word: str) -> Iterator[tuple[int, int]]:
+    """Yield (start, end) of each shortest run of whole words that matches a brand word."""
+    edges = [index for index in range(len(text) + 1) if _is_word_boundary(text, index)]
     while edges and says(text[edges[0] :], word):
         start, end = _first_span(text, word, edges)
         yield start, end
@@ -40,19 +46,20 @@ def _spans(text: str, word: str) -> Iterator[tuple[int, int]]:
 
 
 def _first_span(text: str, word: str, edges: Sequence[int]) -> tuple[int, int]:
+    """Bisect the word boundaries `edges` for the first match's end, and then for its start."""
     end = edges[bisect_left(edges, 1, key=lambda edge: says(text[edges[0] : edge], word))]
     after = bisect_left(edges, 1, key=lambda edge: not says(text[edge:end], word))
     return edges[after - 1], end
 
 
-def _is_edge(text: str, place: int) -> bool:
-    if place in {0, len(text)}:
+def _is_word_boundary(text: str, index: int) -> bool:
+    if index in {0, len(text)}:
         return True
-    before, after = text[place - 1], text[place]
-    is_attached = unicodedata.category(after)[0] == "M"
-    return not is_attached and not (_is_in_word(before) and _is_in_word(after))
+    before, after = text[index - 1], text[index]
+    is_combining = unicodedata.category(after)[0] == "M"
+    return not is_combining and not (_is_word_character(before) and _is_word_character(after))
 
 
-def _is_in_word(letter: str) -> bool:
-    is_letter = unicodedata.category(letter)[0] in "LMN"
-    return is_letter and not unicodedata.name(letter, "").startswith(_UNSPACED_SCRIPTS)
+def _is_word_character(char: str) -> bool:
+    is_letter = unicodedata.category(char)[0] in "LMN"
+    return is_letter and not unicodedata.name(char, "").startswith(_UNSPACED_SCRIPTS)

@@ -1,6 +1,8 @@
-"""Find brand words as search does, and also with look-alike letters or inside a domain.
+"""Parse the words of a brand alert, and match them in the text of ads and in domain names.
 
-Which letters look alike comes from Unicode's confusables (UTS #39), through confusable-homoglyphs.
+Words match as in the site's search, and also when disguised by look-alike characters: "0ak" matches
+"Oak". Look-alikes come from Unicode's confusables (UTS #39), through confusable-homoglyphs. Texts
+are compared by their `readings`: normalised forms, with umlauts both stripped and written out.
 """
 
 import re
@@ -18,34 +20,36 @@ from ppcfetch.words import _, plain
 MAX_WORDS = 10
 MIN_LETTERS, MAX_LENGTH = 2, 60
 DISTINCTIVE = 6
-"""From this many letters on, a word hardly turns up by chance inside another, or with l for i."""
+"""A word with this many letters rarely matches by chance, inside another word or with l for i."""
 MIN_PREFIX = 4
-"""Letters that a word needs to be recognised at the start of a domain."""
+"""A word needs this many letters to match as a prefix in a domain: "fern" in `fernshop.example`."""
 
-_RUN = re.compile(f"(?:{LETTER}|{UNSPACED}{MARK}*)+")
-_SEPARATORS = re.compile("[,;\r\n\u3001\uff0c]")
+_WORD_PART_PATTERN = re.compile(f"(?:{LETTER}|{UNSPACED}{MARK}*)+")
+_SEPARATOR_PATTERN = re.compile("[,;\r\n\u3001\uff0c]")
 
-_DIGITS = {"i": "1", "l": "1", "o": "0"}
-_SWAPS = {"i": "l", "l": "[Ii]", "m": "rn", "w": "vv|VV"}
-_ODD_SWAPS = {"i": "l(?=[A-Z])|(?<=[A-Z]{2})l", "l": "(?<=[a-z])I|(?<=[A-Z])I(?=[a-z])"}
-"""In short words only the wrong case gives a swap away: Mail is not Mall, but MaIl is."""
+_LOOK_ALIKE_DIGITS = {"i": "1", "l": "1", "o": "0"}
+_LONG_WORD_SWAPS = {"i": "l", "l": "[Ii]", "m": "rn", "w": "vv|VV"}
+_SHORT_WORD_SWAPS = {"i": "l(?=[A-Z])|(?<=[A-Z]{2})l", "l": "(?<=[a-z])I|(?<=[A-Z])I(?=[a-z])"}
+"""In short words, swapping i and l counts only with odd case: "MaIl" matches "Mall", "Mail" not."""
 
 
 def parse_words(typed: str) -> list[str]:
-    """Return the words or phrases between commas, each once. Raises: NotAllowedNow."""
-    given = [" ".join(one.split()) for one in _SEPARATORS.split(typed) if one.strip()]
-    if not given:
+    """Split comma-separated input into distinct brand words or phrases. Raises: NotAllowedNow."""
+    entries = [
+        " ".join(entry.split()) for entry in _SEPARATOR_PATTERN.split(typed) if entry.strip()
+    ]
+    if not entries:
         raise NotAllowedNow(_("Enter at least one brand word, such as the name of your company."))
-    if len(given) > MAX_WORDS:
+    if len(entries) > MAX_WORDS:
         raise NotAllowedNow(_("An alert can have at most {} brand words.").format(MAX_WORDS))
     words: dict[str, str] = {}
-    for word in given:
+    for word in entries:
         if len(word) > MAX_LENGTH or len(normalise(word)) > MAX_LENGTH:
-            sentence = _("“{}” is longer than {} characters. Put commas between brand words.")
-            raise NotAllowedNow(sentence.format(plain(word, 30), MAX_LENGTH))
+            message = _("“{}” is longer than {} characters. Put commas between brand words.")
+            raise NotAllowedNow(message.format(plain(word, 30), MAX_LENGTH))
         if len("".join(parts_of(word))) < MIN_LETTERS:
-            sentence = _("“{}” is too short: a brand word needs {} letters or digits.")
-            raise NotAllowedNow(sentence.format(plain(word), MIN_LETTERS))
+            message = _("“{}” is too short: a brand word needs {} letters or digits.")
+            raise NotAllowedNow(message.format(plain(word), MIN_LETTERS))
         words.setdefault(" ".join(parts_of(word)), plain(word).strip('"“”'))
     return list(words.values())
 
@@ -56,89 +60,105 @@ def normalise(text: str) -> str:
 
 
 def parts_of(word: str) -> list[str]:
-    """Return the runs of letters and digits in a brand word, in lower case."""
-    return _RUN.findall(normalise(word).replace(GAP, "").lower())
+    """Split a brand word into runs of letters and digits: "Fern-Hill" gives "fern" and "hill"."""
+    return _WORD_PART_PATTERN.findall(normalise(word).replace(GAP, "").lower())
 
 
 def says(text: str, word: str) -> bool:
-    """Return whether a text has a brand word as a whole word."""
+    """Return whether a text contains a brand word as a whole word."""
     return is_in_readings(readings(text), word)
 
 
 def is_in_readings(of_text: Iterable[str], word: str) -> bool:
-    """Do as `says` with a text's `readings`, which can be kept to look for many words."""
-    piece = _longest_part(word)
-    return any(piece.search(one) and _in_text(word).search(one) for one in of_text)
+    """Like `says`, but take a text's `readings`, so that they can be reused for many words."""
+    prefilter = _prefilter_pattern(word)
+    return any(prefilter.search(form) and _text_pattern(word).search(form) for form in of_text)
 
 
 def is_named(domain: DomainName, word: str) -> bool:
-    """Return whether a domain has a brand word before its ending, also run together with others."""
+    """Return whether a domain's first label contains a brand word, even joined to other words."""
     label = domain.name.partition(".")[0]
-    if label.startswith("xn--"):  # `DomainName.unicode` leaves just the deceptive ones encoded.
+    if label.startswith("xn--"):  # `DomainName.unicode` would leave deceptive labels encoded.
         label = label[4:].encode().decode("punycode", "replace")
-    piece = _longest_part(word)
-    return any(piece.search(one) and _in_domain(word).search(one) for one in readings(label))
+    prefilter = _prefilter_pattern(word)
+    return any(
+        prefilter.search(form) and _domain_pattern(word).search(form) for form in readings(label)
+    )
 
 
 @lru_cache(maxsize=50_000)
-def _longest_part(word: str) -> re.Pattern[str]:
-    """Return a piece of the other patterns that rules out most texts, and compiles far quicker."""
-    return _either(
-        Spelling((max(one.parts, key=len),)).pattern(_letters_of(one), starts=False, ends=False)
-        for one in Term(word).spellings
+def _prefilter_pattern(word: str) -> re.Pattern[str]:
+    """Match only the word's longest part, which rules out most texts and compiles far faster."""
+    return _compile_any(
+        Spelling((max(variant.parts, key=len),)).pattern(
+            _letter_expander(variant), starts=False, ends=False
+        )
+        for variant in Term(word).spellings
     )
 
 
 @lru_cache(maxsize=10_000)
-def _in_text(word: str) -> re.Pattern[str]:
-    return _either(map(_whole_word, Term(word).spellings))
+def _text_pattern(word: str) -> re.Pattern[str]:
+    return _compile_any(map(_whole_word_pattern, Term(word).spellings))
 
 
 @lru_cache(maxsize=50_000)
-def _in_domain(word: str) -> re.Pattern[str]:
-    return _either(
-        _whole_word(one)
-        if one.letters < MIN_PREFIX
-        else one.pattern(_letters_of(one), starts=one.letters < DISTINCTIVE, ends=False)
-        for one in Term(word).spellings
+def _domain_pattern(word: str) -> re.Pattern[str]:
+    """Match a short word only as a whole, a longer one as a prefix, a distinctive one anywhere."""
+    return _compile_any(
+        _whole_word_pattern(variant)
+        if variant.letters < MIN_PREFIX
+        else variant.pattern(
+            _letter_expander(variant), starts=variant.letters < DISTINCTIVE, ends=False
+        )
+        for variant in Term(word).spellings
     )
 
 
-def _whole_word(spelling: Spelling) -> str:
+def _whole_word_pattern(spelling: Spelling) -> str:
+    # A plain number is not a disguised word: "101" must not match "lol".
     no_number = "" if spelling.parts[0].isdecimal() else r"(?![0-9]+\b)"
-    return no_number + spelling.pattern(_letters_of(spelling))
+    return no_number + spelling.pattern(_letter_expander(spelling))
 
 
-def _either(patterns: Iterable[str]) -> re.Pattern[str]:
+def _compile_any(patterns: Iterable[str]) -> re.Pattern[str]:
     return re.compile("|".join(patterns) or "(?!)")
 
 
-def _letters_of(spelling: Spelling) -> Alike:
-    return partial(_written, is_long=spelling.letters >= DISTINCTIVE)
+def _letter_expander(spelling: Spelling) -> Alike:
+    return partial(_letter_pattern, is_long=spelling.letters >= DISTINCTIVE)
 
 
-def _written(letter: str, *, is_long: bool) -> str:
+def _letter_pattern(letter: str, *, is_long: bool) -> str:
     """Return a pattern for all ways to write a letter."""
-    swaps = _SWAPS if is_long else _ODD_SWAPS
-    return f"(?:{_alike(letter)}|{swaps[letter]})" if letter in swaps else _alike(letter)
+    swaps = _LONG_WORD_SWAPS if is_long else _SHORT_WORD_SWAPS
+    return (
+        f"(?:{_look_alike_class(letter)}|{swaps[letter]})"
+        if letter in swaps
+        else _look_alike_class(letter)
+    )
 
 
 @lru_cache(maxsize=2_000)
-def _alike(letter: str) -> str:
-    """Return the class of characters that look like a letter in either case."""
-    # The last is its form at the end of a word, which differs for sigma.
-    own = {letter, letter.upper()[0], f"A{letter.upper()}".lower()[1]}
-    # The table links each character with one prototype, which links to all the others.
-    found = _confusables(own | _confusables(own))
+def _look_alike_class(letter: str) -> str:
+    """Return a regex class of the characters that look like a letter, in upper or lower case."""
+    # The third is the letter's form at the end of a word, which differs for sigma.
+    cases = {letter, letter.upper()[0], f"A{letter.upper()}".lower()[1]}
+    # Look up twice: the table links a character to a prototype, which links to all the others.
+    glyphs = _confusables(cases | _confusables(cases))
     with suppress(KeyError):
-        found.add(unicodedata.lookup(f"LATIN LETTER SMALL CAPITAL {letter.upper()}"))
-    others = {one for one in found if one.isalnum() and not (one.isascii() and letter.isascii())}
-    return f"[{''.join(sorted(own | others))}{_DIGITS.get(letter, '')}]"
+        glyphs.add(unicodedata.lookup(f"LATIN LETTER SMALL CAPITAL {letter.upper()}"))
+    others = {
+        char for char in glyphs if char.isalnum() and not (char.isascii() and letter.isascii())
+    }
+    return f"[{''.join(sorted(cases | others))}{_LOOK_ALIKE_DIGITS.get(letter, '')}]"
 
 
 def _confusables(letters: set[str]) -> set[str]:
     from confusable_homoglyphs.confusables import is_confusable  # noqa: PLC0415 - a large table
 
-    found = is_confusable("".join(letters), greedy=True) or ()
-    glyphs = {normalise(glyph["c"]).strip(GAP) for one in found for glyph in one["homoglyphs"]}
+    entries = is_confusable("".join(letters), greedy=True) or ()
+    glyphs = {
+        normalise(glyph["c"]).strip(GAP) for entry in entries for glyph in entry["homoglyphs"]
+    }
     return {glyph for glyph in glyphs if len(glyph) == 1}

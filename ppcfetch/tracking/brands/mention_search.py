@@ -1,7 +1,11 @@
-"""Search the ads of listed rivals for the names of their clients, as brand alerts match words.
+"""Find and store mentions: ads in which a rival names a client, such as "Cheaper Than Oak".
 
-Ads with new words come from the alerts' queue. A rival's stored ads are searched whenever a trigger
-has put the rival into `mention_queue`, because its list has changed. The archive is never asked.
+In a user's domain list, clients are the domains that the user works for, and rivals compete with
+them. Client names are matched like the words of brand alerts, in stored ads only.
+
+`brands.ads` passes ads with new text to `record_mentions`. When a list changes, a trigger puts its
+rivals into `mention_queue`, and workers rescan their ads with `search_stored`. With `is_quiet`, a
+mention is stored without being reported as news.
 """
 
 import json
@@ -19,26 +23,27 @@ from ppcfetch.tracking.brands.matching import MIN_LETTERS, is_in_readings, parts
 from ppcfetch.tracking.lists.rivalries import read_clients_of
 from ppcfetch.tracking.phrases.splitting import split_ad
 
-_BATCH = 200
+_BATCH_SIZE = 200
 
-_TAKE = text("""
+_DEQUEUE_RIVAL = text("""
 DELETE FROM mention_queue
 WHERE id = (SELECT id FROM mention_queue ORDER BY is_quiet DESC, id LIMIT 1 FOR UPDATE SKIP LOCKED)
 RETURNING rival, is_quiet, scan_after
 """)
-_STORED = text(f"""
+_SELECT_STORED_ADS = text(f"""
 SELECT domain, advertiser_id, creative_id, CAST(:is_quiet AS boolean) AS is_quiet,
     array_remove(ARRAY[headline, description, call_to_action] || sitelinks || picture_text, NULL)
         AS texts
 FROM ad_content WHERE domain = :rival AND (advertiser_id, creative_id) > (:advertiser, :creative)
-ORDER BY advertiser_id, creative_id LIMIT {_BATCH}
+ORDER BY advertiser_id, creative_id LIMIT {_BATCH_SIZE}
 """)
-_CONTINUE = text("""
+_REQUEUE_RIVAL = text("""
 INSERT INTO mention_queue (rival, is_quiet, scan_after) VALUES (:rival, :is_quiet, :after)
 """)
 
-# An ad that was quiet when it was found, and runs again, is judged like a new ad.
-_FORGET_RESUMED = text("""
+# If an ad was inactive when its mention was found and has since resumed, deletes the mention so
+# that it is evaluated again like that of a new ad.
+_DELETE_RESUMED_MENTIONS = text("""
 DELETE FROM mentions known USING jsonb_to_recordset(CAST(:hits AS jsonb)) AS hit (
     client text, rival text, advertiser text, creative text, checksum bigint, is_quiet boolean
 )
@@ -51,8 +56,9 @@ WHERE (known.client, known.rival, known.advertiser_id, known.checksum, known.cre
     )
 """)
 
-# A phrase is news once, however many ads repeat it, unless none of them has been shown lately.
-_ADD = text(f"""
+# Inserts one row per ad, client and phrase (identified by `checksum`). A phrase is news only once,
+# however many ads repeat it, unless none of the earlier ads has been shown lately.
+_INSERT_MENTIONS = text(f"""
 INSERT INTO mentions (client, rival, advertiser_id, creative_id, checksum, word, is_news)
 SELECT client, rival, advertiser, creative, checksum, word, NOT is_quiet AND EXISTS (
     SELECT FROM ads WHERE (domain, advertiser_id, creative_id) = (rival, advertiser, creative)
@@ -73,46 +79,53 @@ ON CONFLICT DO NOTHING
 
 
 def search_stored(connection: Connection) -> int:
-    """Search a batch of one queued rival's stored ads; return 0 if no rival is queued."""
-    task = connection.execute(_TAKE).one_or_none()
+    """Search one batch of a queued rival's stored ads. Return 1, or 0 if the queue is empty."""
+    task = connection.execute(_DEQUEUE_RIVAL).one_or_none()
     if task is None:
         return 0
     advertiser, creative = task.scan_after
-    values = {"rival": task.rival, "is_quiet": task.is_quiet}
-    start = {"advertiser": advertiser, "creative": creative}
-    ads = connection.execute(_STORED, values | start).all()
-    if record_mentions(connection, ads) and len(ads) == _BATCH:
-        after = [ads[-1].advertiser_id, ads[-1].creative_id]
-        connection.execute(_CONTINUE, values | {"after": after})
+    params = {"rival": task.rival, "is_quiet": task.is_quiet}
+    cursor = {"advertiser": advertiser, "creative": creative}
+    ads = connection.execute(_SELECT_STORED_ADS, params | cursor).all()
+    if record_mentions(connection, ads) and len(ads) == _BATCH_SIZE:
+        next_cursor = [ads[-1].advertiser_id, ads[-1].creative_id]
+        connection.execute(_REQUEUE_RIVAL, params | {"after": next_cursor})
     return 1
 
 
 def record_mentions(connection: Connection, ads: Sequence[Row[Any]]) -> bool:
-    """Store which of some ads name a client; return whether any is the ad of a client's rival."""
-    clients = read_clients_of(connection, {ad.domain for ad in ads}) if ads else {}
-    domains = {*clients, *(one for own in clients.values() for one in own)}
-    names = {one: _read_names(connection, DomainName(one)) for one in domains}
+    """Store the mentions in the given ads. Return whether any ad belongs to a client's rival."""
+    clients_by_rival = read_clients_of(connection, {ad.domain for ad in ads}) if ads else {}
+    domains = {
+        *clients_by_rival,
+        *(client for group in clients_by_rival.values() for client in group),
+    }
+    names = {domain: _read_names(connection, DomainName(domain)) for domain in domains}
     hits: list[dict[str, object]] = []
-    for rival, sought in clients.items():
-        own = [ad for ad in ads if ad.domain == rival]
+    for rival, candidates in clients_by_rival.items():
+        rival_ads = [ad for ad in ads if ad.domain == rival]
         # One search of the whole batch rules out nearly all clients, however many lists there are.
-        whole = readings(" | ".join({said for ad in own for said in ad.texts}))
-        named = [one for one in sought if any(is_in_readings(whole, word) for word in names[one])]
-        hits += (hit for ad in own for hit in _hits(ad, named, names))
+        batch_text = readings(" | ".join({ad_text for ad in rival_ads for ad_text in ad.texts}))
+        mentioned = [
+            client
+            for client in candidates
+            if any(is_in_readings(batch_text, word) for word in names[client])
+        ]
+        hits += (hit for ad in rival_ads for hit in _find_mentions(ad, mentioned, names))
     if hits:
-        values = {"hits": json.dumps(hits)}
-        connection.execute(_FORGET_RESUMED, values)
-        connection.execute(_ADD, values)
-    return bool(clients)
+        params = {"hits": json.dumps(hits)}
+        connection.execute(_DELETE_RESUMED_MENTIONS, params)
+        connection.execute(_INSERT_MENTIONS, params)
+    return bool(clients_by_rival)
 
 
 def phrases_with(word: str, texts: Sequence[str]) -> Mapping[int, str]:
-    """Return the checksum of each phrase that has a word, with the whole text that it stands in."""
+    """Map the checksum of each phrase that contains `word` to the first text with that phrase."""
     return {
-        crc32(" ".join(parts_of(sentence.text)).encode()): said
-        for said in reversed(texts)
-        if says(said, word)
-        for part in split_ad(said, None, (), is_exact=True)
+        crc32(" ".join(parts_of(sentence.text)).encode()): ad_text
+        for ad_text in reversed(texts)
+        if says(ad_text, word)
+        for part in split_ad(ad_text, None, (), is_exact=True)
         for sentence in split_ad(None, part.text, (), is_exact=True)
         if says(sentence.text, word)
     }
@@ -122,23 +135,23 @@ def _read_names(connection: Connection, domain: DomainName) -> Sequence[str]:
     """Return how ads may name a domain's business: "Fern Hill" and "fernhill"."""
     name = read_brand_names(connection, [domain])[domain.name]
     names = [*([name] if name != domain.unicode else []), domain.unicode.partition(".")[0]]
-    return [one for one in names if len("".join(parts_of(one))) >= MIN_LETTERS]
+    return [spelling for spelling in names if len("".join(parts_of(spelling))) >= MIN_LETTERS]
 
 
-def _hits(
+def _find_mentions(
     ad: Row[Any], clients: Sequence[str], names: Mapping[str, Sequence[str]]
 ) -> Iterator[dict[str, object]]:
     """Yield an ad's mentions. A rival called "Oak and Loom" does not name a client called Oak."""
-    key = {"rival": ad.domain, "advertiser": ad.advertiser_id, "creative": ad.creative_id}
+    ad_key = {"rival": ad.domain, "advertiser": ad.advertiser_id, "creative": ad.creative_id}
     for client in clients:
-        found = {
+        word_by_checksum = {
             checksum: word
             for word in reversed(names[client])
             for checksum in phrases_with(word, ad.texts)
-            if not any(says(own, word) for own in names[ad.domain])
+            if not any(says(rival_name, word) for rival_name in names[ad.domain])
         }
-        for checksum, word in found.items():
-            yield key | {
+        for checksum, word in word_by_checksum.items():
+            yield ad_key | {
                 "client": client,
                 "checksum": checksum,
                 "word": word,

@@ -1,7 +1,9 @@
-"""Read the ads in which a listed rival names a client, for the editors of their list.
+"""Read mentions for news and reports: ads in which a rival names a client ("Cheaper Than Oak").
 
-Only the rival's own accounts count. The quotation is taken from the ad as it is stored now, so a
-misreading that was corrected, or a name that was hidden, leaves no mention behind.
+Clients and rivals are the two roles in a user's domain list; only its editors see mentions, and
+only ads from the rival's own advertiser accounts count. `mention_search` stores just a checksum of
+the matching phrase. The quote is taken from the ad as it is stored now, so a mention disappears
+when an OCR error is corrected or a name is hidden.
 """
 
 import re
@@ -27,12 +29,15 @@ from ppcfetch.verdicts.accounts import read_verdicts_and_owners
 from ppcfetch.verdicts.store import Key
 from ppcfetch.words import plain
 
-_SHORT_NAME = 4
-_LONGEST_QUOTE = 140
-_BEFORE_NAME = 60
-"""Characters of a longer text that are quoted before the name."""
+_MAX_SHORT_NAME_LENGTH = 4
+_MAX_QUOTE_LENGTH = 140
+_CONTEXT_LENGTH = 60
+"""An excerpt of a long text starts at most this many characters before the client's name."""
 
-_IN_SPAN = planned_once(f"""
+# One row per stored mention (client, ad and phrase) within a `Span`, with the ad's days and texts.
+# Null limits do not filter. Omits rivals that the user has cleared in the client's brand alert.
+# Exact texts come before those read from pictures, and then the newest ads first.
+_SELECT_MENTIONS = planned_once(f"""
 SELECT client, rival, advertiser_id, creative_id, checksum, word, found_at, position,
 said.*, shown.*, EXISTS (
     SELECT FROM brand_ads
@@ -69,7 +74,7 @@ WHERE (is_news OR NOT CAST(:only_news AS boolean))
 ORDER BY source = 'picture', first_day DESC NULLS LAST, mention.creative_id, checksum
 """)
 
-_REREAD = text("""
+_SELECT_AD_REVISION = text("""
 SELECT revised_at, jsonb_path_query_array(earlier, '$[*].* ? (@.type() == "string")') AS earlier
 FROM ad_content JOIN revised_claims USING (domain)
 WHERE (domain, advertiser_id, creative_id) = (:rival, :advertiser_id, :creative_id)
@@ -84,15 +89,16 @@ class Mention:
     client: DomainName
     rival: DomainName
     name: str
-    """What people call the rival."""
+    """The rival's display name."""
     advertiser_id: str
-    """Of the quoted ad, which is the newest."""
+    """The advertiser of the quoted ad: the newest ad, preferring exact text to OCR."""
     quote: Quote
     ads: int
     since: date | None
-    """When the first of those ads began."""
+    """The day on which the earliest of the ads was first shown."""
     found_at: datetime
     position: int | None
+    """Its serial number in the news; None if it is not news."""
 
 
 def read_mentions(
@@ -104,59 +110,66 @@ def read_mentions(
     with_alerted: bool = True,
     by_quote: bool = False,
 ) -> Sequence[Mention]:
-    """Return the mentions in the lists that a person edits, or in one of those lists.
+    """Return the mentions in all lists that a user edits, or only in `list_id`.
 
-    A span's days select the ads that were shown then, and its other limits select news.
-    Without `with_alerted`, the ads that the person's brand alerts have found are left out.
-    With `by_quote`, each different text of a rival is a mention of its own, for an author to judge.
-    Otherwise a client whose name is an everyday word has no mentions.
+    Args:
+        span: its days select the ads shown then; its other limits select only news.
+        with_alerted: whether to include ads that the user's brand alerts have found too.
+        by_quote: return one mention per distinct text, for a report's author to choose from.
+            Otherwise a client whose name is a common word has no mentions.
     """
-    only_news = any(one is not None for one in (span.after, span.until, span.known_after))
-    values = asdict(span) | {"user": user_id, "list": list_id, "only_news": only_news}
-    every = connection.execute(_IN_SPAN, values).all()
-    rows = [row for row in every if with_alerted or not row.is_in_alert]
+    only_news = any(limit is not None for limit in (span.after, span.until, span.known_after))
+    params = asdict(span) | {"user": user_id, "list": list_id, "only_news": only_news}
+    all_rows = connection.execute(_SELECT_MENTIONS, params).all()
+    rows = [row for row in all_rows if with_alerted or not row.is_in_alert]
     if rows and not by_quote:
         if only_news:
-            ever = asdict(Span()) | {"only_news": False}
-            every = connection.execute(_IN_SPAN, values | ever).all()
-        everyday = {name for name in {row.word for row in rows} if _is_everyday(name, every)}
-        rows = [row for row in rows if row.word not in everyday]
+            no_limits = asdict(Span()) | {"only_news": False}
+            all_rows = connection.execute(_SELECT_MENTIONS, params | no_limits).all()
+        common = {name for name in {row.word for row in rows} if _is_common_word(name, all_rows)}
+        rows = [row for row in rows if row.word not in common]
     if not rows:
         return []
-    own = read_own_accounts(connection, {(row.rival, row.advertiser_id) for row in rows}, user_id)
-    pairs = defaultdict(list)
+    rival_accounts = read_own_accounts(
+        connection, {(row.rival, row.advertiser_id) for row in rows}, user_id
+    )
+    groups = defaultdict(list)
     for row in _without_allowed(connection, rows, user_id):
-        if (row.rival, row.advertiser_id) in own and _text_of(row):
-            pairs[row.client, row.rival, _text_of(row) if by_quote else ""].append(row)
-    names = read_brand_names(connection, {DomainName(rival) for _client, rival, _text in pairs})
-    return [_mention(same, names[same[0].rival]) for _key, same in sorted(pairs.items())]
+        if (row.rival, row.advertiser_id) in rival_accounts and _current_text(row):
+            groups[row.client, row.rival, _current_text(row) if by_quote else ""].append(row)
+    names = read_brand_names(connection, {DomainName(rival) for _client, rival, _text in groups})
+    return [_build_mention(group, names[group[0].rival]) for _key, group in sorted(groups.items())]
 
 
 def read_ads_that_said(
     connection: Connection, user_id: int, list_id: int, pair: tuple[str, str], *, quote: str
 ) -> Mapping[str, datetime | None]:
-    """Return the ads in which a quotation was once found, whatever those ads say now.
+    """Return the ads in which `quote` was once found, even if their text has changed since.
 
-    `pair` is the client and the rival. Ads that a person has dismissed since are left out. An ad
-    whose picture was misread has the time of the better reading, and every other ad has None.
+    `pair` is (client, rival). The result maps each creative ID to the time when corrected OCR
+    removed the phrase, or else to None. Ads that the user has since dismissed are omitted.
     """
-    values = asdict(Span()) | {"user": user_id, "list": list_id, "only_news": False}
-    every = [row for row in connection.execute(_IN_SPAN, values) if (row.client, row.rival) == pair]
-    rows = [row for row in every if row.checksum in phrases_with(row.word, [quote])]
+    params = asdict(Span()) | {"user": user_id, "list": list_id, "only_news": False}
+    all_rows = [
+        row
+        for row in connection.execute(_SELECT_MENTIONS, params)
+        if (row.client, row.rival) == pair
+    ]
+    rows = [row for row in all_rows if row.checksum in phrases_with(row.word, [quote])]
     if not rows and "…" in quote:  # The excerpt of a long text may have only a part of the phrase.
-        rows = [row for row in every if not _text_of(row)] or every
-    at_rival = {(row.rival, row.advertiser_id) for row in rows}
-    verdicts, _owners = read_verdicts_and_owners(connection, at_rival, user_id)
+        rows = [row for row in all_rows if not _current_text(row)] or all_rows
+    account_keys = {(row.rival, row.advertiser_id) for row in rows}
+    verdicts, _owners = read_verdicts_and_owners(connection, account_keys, user_id)
     return {
-        row.creative_id: _read_time_of_rereading(connection, row)
+        row.creative_id: _read_correction_time(connection, row)
         for row in _without_allowed(connection, rows, user_id)
         if verdicts.get((row.rival, row.advertiser_id)) in {None, Verdict.OWN}
     }
 
 
-def _read_time_of_rereading(connection: Connection, mention: Row[Any]) -> datetime | None:
-    """Return when a better reading took a phrase out of an ad. An edit keeps the earlier words."""
-    ad = connection.execute(_REREAD, mention._asdict()).one_or_none()
+def _read_correction_time(connection: Connection, mention: Row[Any]) -> datetime | None:
+    """Return when corrected OCR removed the phrase; None if any version of the ad still has it."""
+    ad = connection.execute(_SELECT_AD_REVISION, mention._asdict()).one_or_none()
     if ad is None or mention.checksum in phrases_with(mention.word, [*mention.texts, *ad.earlier]):
         return None
     revised_at: datetime = ad.revised_at
@@ -166,59 +179,63 @@ def _read_time_of_rereading(connection: Connection, mention: Row[Any]) -> dateti
 def _without_allowed(
     connection: Connection, rows: Sequence[Row[Any]], user_id: int
 ) -> list[Row[Any]]:
-    """Return the mentions whose payer is neither the client's own account nor its partner."""
-    at_client = {(row.client, row.advertiser_id) for row in rows}
-    verdicts, _owners = read_verdicts_and_owners(connection, at_client, user_id)
+    """Drop the mentions whose advertiser is the client's own account or its partner."""
+    account_keys = {(row.client, row.advertiser_id) for row in rows}
+    verdicts, _owners = read_verdicts_and_owners(connection, account_keys, user_id)
     allowed = {Verdict.OWN, Verdict.PARTNER}
     return [row for row in rows if verdicts.get((row.client, row.advertiser_id)) not in allowed]
 
 
 def read_own_accounts(connection: Connection, keys: Collection[Key], user_id: int) -> set[Key]:
-    """Return those of some domains' advertisers that are the owner's own accounts."""
+    """Return the (domain, advertiser ID) pairs whose advertiser is the domain's own account."""
     verdicts, owners = read_verdicts_and_owners(connection, keys, user_id)
+    # An advertiser that is followed directly has its ID in place of a domain.
     followed = {(domain, advertiser) for domain, advertiser in keys if domain == advertiser}
     return followed | {key for key in owners if verdicts[key] is not Verdict.PARTNER}
 
 
-def _is_everyday(name: str, rows: Sequence[Row[Any]]) -> bool:
+def _is_common_word(name: str, rows: Sequence[Row[Any]]) -> bool:
     """Return whether rivals mostly, and repeatedly, write a name in lower case within a sentence.
 
     "Order today for next day delivery" does not mean a client called Next. For so short a
     name, one text is enough while no text has the name with a capital.
     """
-    anywhere = re.compile(rf"\b{re.escape(name)}\b", re.IGNORECASE)
-    as_a_word = re.compile(rf"\s{re.escape(name.lower())}\s")
-    texts = {one for row in rows if row.word == name for one in row.texts if anywhere.search(one)}
-    lower = sum(bool(as_a_word.search(one)) and not one.islower() for one in texts)
-    spellings = {found for one in texts for found in anywhere.findall(one)}
-    if len(name) <= _SHORT_NAME and spellings == {name.lower()}:
+    any_case = re.compile(rf"\b{re.escape(name)}\b", re.IGNORECASE)
+    lower_case = re.compile(rf"\s{re.escape(name.lower())}\s")
+    texts = {
+        line for row in rows if row.word == name for line in row.texts if any_case.search(line)
+    }
+    lower_count = sum(bool(lower_case.search(line)) and not line.islower() for line in texts)
+    spellings = {match for line in texts for match in any_case.findall(line)}
+    if len(name) <= _MAX_SHORT_NAME_LENGTH and spellings == {name.lower()}:
         return True
-    return name != name.lower() and lower > 1 and 2 * lower >= len(texts)
+    return name != name.lower() and lower_count > 1 and 2 * lower_count >= len(texts)
 
 
-def _excerpt(said: str, name: str) -> str:
-    """Return a text, or of a long one the part that has the name."""
-    found = re.search(rf"\b{re.escape(name)}\b", said, re.IGNORECASE)
-    if found and len(said) > _LONGEST_QUOTE and found.start() > _BEFORE_NAME:
-        before = said[found.start() - _BEFORE_NAME : found.start()]
-        said = f"… {before.partition(' ')[2]}{said[found.start() :]}"
-    return plain(said, _LONGEST_QUOTE)
+def _excerpt(ad_text: str, name: str) -> str:
+    """Shorten a text for quoting, keeping the part that contains the name."""
+    match = re.search(rf"\b{re.escape(name)}\b", ad_text, re.IGNORECASE)
+    if match and len(ad_text) > _MAX_QUOTE_LENGTH and match.start() > _CONTEXT_LENGTH:
+        before = ad_text[match.start() - _CONTEXT_LENGTH : match.start()]
+        ad_text = f"… {before.partition(' ')[2]}{ad_text[match.start() :]}"
+    return plain(ad_text, _MAX_QUOTE_LENGTH)
 
 
-def _text_of(row: Row[Any]) -> str:
+def _current_text(row: Row[Any]) -> str:
+    """Return the ad's text that contains the mention's phrase, or "" if the phrase is gone."""
     return phrases_with(row.word, row.texts).get(row.checksum, "")
 
 
-def _mention(rows: Sequence[Row[Any]], name: str) -> Mention:
-    newest, said = rows[0], _text_of(rows[0])
-    from_picture = newest.source == "picture" or said == newest.picture_text
-    quoted = _excerpt(" ".join(said.split()), newest.word)
+def _build_mention(rows: Sequence[Row[Any]], rival_name: str) -> Mention:
+    ad, ad_text = rows[0], _current_text(rows[0])
+    from_picture = ad.source == "picture" or ad_text == ad.picture_text
+    excerpt = _excerpt(" ".join(ad_text.split()), ad.word)
     return Mention(
-        client=DomainName(newest.client),
-        rival=DomainName(newest.rival),
-        name=name,
-        advertiser_id=newest.advertiser_id,
-        quote=Quote(newest.creative_id, newest.word, quoted, from_picture),
+        client=DomainName(ad.client),
+        rival=DomainName(ad.rival),
+        name=rival_name,
+        advertiser_id=ad.advertiser_id,
+        quote=Quote(ad.creative_id, ad.word, excerpt, from_picture),
         ads=len({row.creative_id for row in rows}),
         since=min(filter(None, (row.first_day for row in rows)), default=None),
         found_at=max(row.found_at for row in rows),

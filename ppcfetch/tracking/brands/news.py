@@ -1,8 +1,11 @@
-"""What brand alerts have to report, for the inbox, notifications and feeds.
+"""Turn the findings of brand alerts into news events, for the inbox, notifications and feeds.
 
-A suspect is reported when it is found, when its first ad with a brand word is, and for each new ad.
-So is an ad that is reworded, or resumed after 30 days. Ads that were read before the words were
-saved, or began more than seven days before that, only join the page.
+A suspect is an advertiser or look-alike domain that uses a brand word. It is reported when it is
+found, when its first ad with a brand word is found, and for each ad that is new, reworded, or
+resumed after 30 days. Ads that were read before the alert's words were saved, or began more than
+seven days before that, appear on the alert's page but are not new.
+
+A `Span` selects news by time or by position, the serial number that each piece of news gets.
 """
 
 from collections.abc import Mapping, Sequence
@@ -37,10 +40,10 @@ from ppcfetch.words import _, plural
 
 @dataclass(frozen=True, slots=True)
 class BrandNews:
-    """What there is to say about one suspect."""
+    """A piece of news about one suspect, `target`."""
 
     domain: DomainName
-    """The brand's."""
+    """The brand's domain."""
     target: DomainName
     name: str
     review: Review
@@ -48,35 +51,35 @@ class BrandNews:
     found_at: datetime
     ads: int
     new_ads: int
-    """Those of `ads` that did not simply stand there before the alert."""
+    """How many of `ads` are new, as opposed to already running before the alert."""
     quote: Quote | None
     twin_name: str | None = None
-    """Its name with a part of its ID, if another advertiser has the same."""
+    """The name plus part of the ID, if another advertiser has the same name."""
     is_first: bool = False
     """Whether the suspect is reported for the first time."""
     rival: DomainName | None = None
-    """The listed rival whose account the suspect is, if its list found it and no alert."""
+    """The rival that owns the account, if the news comes from a domain list instead of an alert."""
 
     @property
     def path(self) -> str:
-        """The page with the evidence."""
+        """The URL path of the rival's ad, or of the page with the suspect's ads."""
         if self.rival and self.quote:
             return f"/ads/{self.target.name}/{self.quote.creative_id}"
         return f"/brands/{self.domain.name}/suspects/{self.target.name}"
 
     @property
     def quotation(self) -> str:
-        """A rival's words. Those of an alert's suspect stand in its row for deciding."""
+        """The text of a rival's ad. Empty for an alert's suspect, whose review row quotes it."""
         return self.quote.text if self.rival and self.quote else ""
 
     @property
     def label(self) -> str:
-        """What people read as the suspect's name."""
+        """The suspect's display name."""
         return self.twin_name or self.name
 
     @property
     def claim(self) -> str:
-        """What follows the suspect's name in a sentence."""
+        """The words that follow the suspect's name, such as "uses “Oak” in 3 new ads"."""
         if not self.ads:
             return _("has “{}” in its name").format(self.word)
         if self.ads == self.new_ads:
@@ -86,13 +89,16 @@ class BrandNews:
         return _("uses “{}” in {}").format(self.word, ads)
 
 
+# Aggregates a suspect's ads: their number, how many are new, and the best quote.
 _SUMS = f"""
 count(creative_id) AS ads, count(*) FILTER (WHERE is_new) AS new_ads,
 (array_agg({QUOTE} ORDER BY is_new DESC, from_picture, creative_id))[1] AS quote
 """
 
-# Whoever was found quietly has said it since the epoch, which only a span without limits includes.
-_IN_SPAN = planned_once(f"""
+# One row per alert and uncleared suspect with news in that alert's span. `touched` holds the
+# suspects that were found, or had an ad found, in the span. `said_at` is when the first ad was
+# found. A silent correction sets it to the epoch, which only a span without limits includes.
+_SELECT_NEWS = planned_once(f"""
 WITH asked AS (
     SELECT alert_id, coalesce(after, 0) AS after, coalesce(until, last_position()) AS until,
         coalesce(since, CASE WHEN after IS NULL THEN timestamptz '-infinity' ELSE 'epoch' END)
@@ -132,9 +138,11 @@ WHERE review IN {SUSPECT} AND (ads > 0 OR named IS NOT NULL AND is_found)
 ORDER BY new_ads DESC, ads DESC, brand.domain, finding.target
 """)
 
-_ALERTS = planned_once(alerts_of(":user"))
+_SELECT_ALERT_IDS = planned_once(alerts_of(":user"))
 
-_RECENT = text(f"""
+# One row per suspect and time at which something was found. Rows with the same alert and time share
+# an `entry` number, which counts from the newest.
+_SELECT_FEED = text(f"""
 SELECT * FROM (
     SELECT brand.domain, target, name, named, review, said.*,
         dense_rank() OVER (ORDER BY said.found_at DESC, brand.domain) AS entry
@@ -153,47 +161,47 @@ SELECT * FROM (
 
 
 def read_brand_events(connection: Connection, user_id: int, span: Span) -> list[Event]:
-    """Return what a person's alerts and lists have found in a span, one event a suspect."""
-    alerts = connection.scalars(_ALERTS, {"user": user_id})
-    found = read_alert_events(connection, dict.fromkeys(alerts, span))
-    return found + read_mention_events(connection, user_id, span)
+    """Return what a user's alerts and lists have found in a span, as one event per suspect."""
+    alert_ids = connection.scalars(_SELECT_ALERT_IDS, {"user": user_id})
+    alert_events = read_alert_events(connection, dict.fromkeys(alert_ids, span))
+    return alert_events + read_mention_events(connection, user_id, span)
 
 
 def read_mention_events(
     connection: Connection, user_id: int, span: Span, list_id: int | None = None
 ) -> list[Event]:
-    """Return an event for each rival that names a client, unless an alert reports its ads."""
+    """Return an event per rival whose ads name a list's client, omitting ads that alerts report."""
     return [
         Event(
             Kind.BRAND,
-            one.client,
-            one.since or archive_day(one.found_at),
-            one.found_at,
-            position=one.position,
-            advertiser_id=one.advertiser_id,
-            ads=one.ads,
+            mention.client,
+            mention.since or archive_day(mention.found_at),
+            mention.found_at,
+            position=mention.position,
+            advertiser_id=mention.advertiser_id,
+            ads=mention.ads,
             finding=BrandNews(
-                domain=one.client,
-                target=DomainName(one.advertiser_id),
-                name=one.name,
+                domain=mention.client,
+                target=DomainName(mention.advertiser_id),
+                name=mention.name,
                 review=Review.UNKNOWN,
-                word=one.quote.word,
-                found_at=one.found_at,
-                ads=one.ads,
+                word=mention.quote.word,
+                found_at=mention.found_at,
+                ads=mention.ads,
                 new_ads=0,
-                quote=one.quote,
+                quote=mention.quote,
                 is_first=True,
-                rival=one.rival,
+                rival=mention.rival,
             ),
         )
-        for one in read_mentions(connection, user_id, span, list_id, with_alerted=False)
+        for mention in read_mentions(connection, user_id, span, list_id, with_alerted=False)
     ]
 
 
 def read_alert_events(connection: Connection, spans: Mapping[int, Span]) -> list[Event]:
-    """Return what some alerts have found, given a span for the ID of each."""
-    # Colleagues may each have an alert for the same brand.
-    once = {(found[1].domain, found[1].target): found for found in _read(connection, spans)[::-1]}
+    """Return one event per brand and suspect. `spans` maps alert IDs to the span to read."""
+    # Colleagues may each have an alert for the same brand. Reversing keeps the first duplicate.
+    unique = {(pair[1].domain, pair[1].target): pair for pair in _read(connection, spans)[::-1]}
     return [
         Event(
             Kind.BRAND,
@@ -206,47 +214,50 @@ def read_alert_events(connection: Connection, spans: Mapping[int, Span]) -> list
             verdict=news.review.verdict,
             finding=news,
         )
-        for row, news in once.values()
+        for row, news in unique.values()
     ]
 
 
 def read_brand_feed(
     connection: Connection, user_id: int, age: timedelta, most: int | None = MOST
 ) -> Sequence[Sequence[BrandNews]]:
-    """Return the latest news of the alerts that a person sees, by alert and moment of finding.
+    """Return the news of a user's alerts up to `age` old, grouped by alert and time found.
 
-    Of those groups the latest `most` are returned, or with None all.
+    The newest group comes first. `most` limits the number of groups; None returns all.
     """
-    rows = connection.execute(_RECENT, {"user": user_id, "age": age, "most": most}).all()
-    twins = read_twins(connection, {row.target for row in rows})
+    rows = connection.execute(_SELECT_FEED, {"user": user_id, "age": age, "most": most}).all()
+    unique_names = read_twins(connection, {row.target for row in rows})
     entries = groupby(rows, lambda row: row.entry)
-    return [[_news(row, twins) for row in same] for _entry, same in entries]
+    return [[_build_news(row, unique_names) for row in group] for _entry, group in entries]
 
 
 def _read(connection: Connection, spans: Mapping[int, Span]) -> list[tuple[Row[Any], BrandNews]]:
-    values = {
+    """Return the news for a span per alert ID, each with the database row that it came from."""
+    params = {
         "alerts": list(spans),
         "after": [span.after for span in spans.values()],
         "until": [span.until for span in spans.values()],
-        "since": [_start(span) for span in spans.values()],
+        "since": [_span_start(span) for span in spans.values()],
         "before": [
             span.last_day and datetime.combine(span.last_day, time.max, PACIFIC)
             for span in spans.values()
         ],
     }
-    rows = connection.execute(_IN_SPAN, values).all() if spans else ()
-    twins = read_twins(connection, {row.target for row in rows})
-    return [(row, replace(_news(row, twins), is_first=bool(row.is_first))) for row in rows]
+    rows = connection.execute(_SELECT_NEWS, params).all() if spans else ()
+    unique_names = read_twins(connection, {row.target for row in rows})
+    return [
+        (row, replace(_build_news(row, unique_names), is_first=bool(row.is_first))) for row in rows
+    ]
 
 
-def _start(span: Span) -> datetime | None:
+def _span_start(span: Span) -> datetime | None:
     starts = [span.known_after] if span.known_after else []
     if span.first_day:
         starts.append(datetime.combine(span.first_day, time.min, PACIFIC).astimezone(UTC))
     return max(starts, default=None)
 
 
-def _news(row: Row[Any], twins: Mapping[str, str]) -> BrandNews:
+def _build_news(row: Row[Any], unique_names: Mapping[str, str]) -> BrandNews:
     quote = row.quote and Quote(*row.quote)
     return BrandNews(
         domain=DomainName(row.domain),
@@ -258,5 +269,5 @@ def _news(row: Row[Any], twins: Mapping[str, str]) -> BrandNews:
         ads=row.ads,
         new_ads=row.new_ads,
         quote=quote,
-        twin_name=twins.get(row.target),
+        twin_name=unique_names.get(row.target),
     )

@@ -1,10 +1,10 @@
-"""Whether the first search of a brand alert may still find something."""
+"""Detect whether a brand alert's first search is still in progress, for the alert's page."""
 
 from sqlalchemy import Connection, text
 
-# After the stored ads and the archive's suggestions, each suspect is checked and its ads are read.
-# Only that shows who pays for a look-alike domain, and which ads use the brand.
-_HAS_WORK = text("""
+# Searching stored ads and the archive's name suggestions yields suspects, whose ads must then be
+# fetched and read. Only that shows who advertises a look-alike domain, and which ads use the brand.
+_HAS_PENDING_WORK = text("""
 SELECT EXISTS (
     SELECT FROM brand_alerts alert JOIN suggestions ON text = ANY(searches)
     WHERE alert.id = :alert AND read_at > coalesce(planned_at, '-infinity')
@@ -20,5 +20,5 @@ SELECT EXISTS (
 
 
 def is_following_up(connection: Connection, alert_id: int) -> bool:
-    """Return whether suggestions wait to be taken in, or suspects to be checked or read."""
-    return bool(connection.scalar(_HAS_WORK, {"alert": alert_id}))
+    """Return whether name suggestions are unprocessed, or suspects' ads unfetched or unread."""
+    return bool(connection.scalar(_HAS_PENDING_WORK, {"alert": alert_id}))

@@ -1,4 +1,9 @@
-"""Find suspects among the archive's suggestions, and choose those that the schedule checks."""
+"""Find a brand alert's suspects by name, and choose which suspects are checked regularly.
+
+A suspect is an advertiser or look-alike domain that uses a brand word; a check fetches its ads. The
+names come from the suggestions that the ad archive returns for a search text. A user can clear a
+suspect, or confirm it as somebody else (the review 'other'). Workers run this via `brands.chore`.
+"""
 
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
@@ -22,15 +27,16 @@ from ppcfetch.tracking.suggestions.request import count_waiting, request_suggest
 from ppcfetch.tracking.watches.news import read_now
 
 MAX_CHECKED = 50
-"""Suspects of one alert."""
+"""At most this many suspects per alert are checked regularly."""
 MAX_WAITING = 100
-"""Searches of one person. Words can be changed faster than the archive answers."""
+"""Limits a user's queued name searches, since words can change faster than the archive responds."""
 GIANT = 10_000
-"""From this many ads on, a suspect is only checked once it is marked as somebody else. Otherwise
-one ad of a marketplace would keep the workers busy for days."""
+"""A suspect with this many ads is checked only once the user confirms it. Otherwise one matching ad
+from a marketplace would keep the workers busy for days."""
 
-# The hourly turn also notices verdicts from other pages, and answers that were committed late.
-_NEXT = text("""
+# An alert is due when it has new words or suggestions, and also hourly, which picks up advertisers
+# that were reviewed on other pages and suggestions that were committed late.
+_LOCK_DUE_ALERT = text("""
 SELECT alert.* FROM brand_alerts alert JOIN users ON users.id = user_id
 WHERE disabled_at IS NULL AND (
     planned_at IS NULL OR planned_at < now() - interval '1 hour' OR EXISTS (
@@ -41,21 +47,23 @@ ORDER BY planned_at NULLS FIRST, alert.id LIMIT 1
 FOR NO KEY UPDATE OF alert SKIP LOCKED
 """)
 
-_NAMED = text("""
+_UPSERT_NAME_MATCH = text("""
 INSERT INTO brand_findings (alert_id, target, name, named, found_at)
 VALUES (:alert, :target, :name, :word, :now)
 ON CONFLICT (alert_id, target) DO UPDATE SET name = excluded.name, named = excluded.named
 WHERE brand_findings.named IS NULL
 """)
 
-_PLANNED = text("""
+_SET_PLANNED_AT = text("""
 UPDATE brand_alerts SET planned_at = :now,
     news_at = greatest(news_at, (SELECT max(found_at) FROM brand_findings WHERE alert_id = :alert))
 WHERE id = :alert
 """)
 
-# A domain that is cleared only by who pays for it stays checked, since a new payer reopens it.
-_PLAN = text(f"""
+# Sets `check_every` for an alert's `MAX_CHECKED` most important suspects, and unsets it for the
+# rest. A domain that is cleared only through its advertisers is still checked weekly, because a new
+# advertiser would make it a suspect again.
+_SET_CHECK_INTERVALS = text(f"""
 WITH chosen AS MATERIALIZED (
     SELECT target,
         CASE WHEN is_empty OR is_cleared THEN interval '7 days' ELSE interval '1 day' END AS every
@@ -78,8 +86,8 @@ WHERE alert_id = :alert
     AND check_every IS DISTINCT FROM (SELECT every FROM chosen WHERE target = found.target)
 """)
 
-# With those that have just stopped at their ceiling, which the schedule would continue.
-_GIANTS = text(f"""
+# Includes checks that have just stopped at their spending limit, which the schedule would continue.
+_SELECT_OVERSIZED_CHECKS = text(f"""
 SELECT alert.id, user_id, target FROM fetches
 JOIN brand_alerts alert ON user_id = asked_by
 JOIN brand_findings ON alert_id = alert.id AND target = fetches.domain
@@ -92,7 +100,7 @@ ORDER BY alert.id FOR NO KEY UPDATE OF alert SKIP LOCKED
 
 
 def searches_for(words: Sequence[str]) -> list[str]:
-    """Return what to ask the archive: each word as it is, and as domains spell it."""
+    """Return the name searches for brand words: each word as typed, and as domains spell it."""
     spellings = (
         spelling
         for word in words
@@ -107,55 +115,62 @@ def searches_for(words: Sequence[str]) -> list[str]:
 
 
 def _spelled_out(word: str) -> str:
-    """Return a word in one piece, with its umlauts and its & written out."""
+    """Join a word's parts and write out umlauts and "&": "Bär & Co" becomes "baerandco"."""
     return "".join(parts_of(readings(word.replace("&", " and "))[-1]))
 
 
 def plan_checks(connection: Connection, alert_id: int) -> None:
-    """Choose which findings of a locked alert are checked, and how often."""
-    connection.execute(_PLAN, {"alert": alert_id})
+    """Choose which of an alert's suspects are checked, and how often. Needs the alert's lock."""
+    connection.execute(_SET_CHECK_INTERVALS, {"alert": alert_id})
 
 
 def stop_giants(engine: Engine) -> None:
-    """Cancel checks whose first page has shown a suspect to be too large, unless wanted."""
+    """Cancel the checks of suspects that turn out too large, unless somebody still needs them."""
     with translated(), engine.begin() as connection:
-        giants = connection.execute(_GIANTS).all()
-        for alert_id in {row.id for row in giants}:
+        oversized = connection.execute(_SELECT_OVERSIZED_CHECKS).all()
+        for alert_id in {row.id for row in oversized}:
             plan_checks(connection, alert_id)
-    for row in giants:
+    for row in oversized:
         cancel_orphans(engine, row.user_id, [row.target])
 
 
 def update_suspects(
     connection: Connection, pages_per_day: int | None, *, searches_names: bool = True
 ) -> int:
-    """Take in the suggestions of one alert and ask for newer ones; return 0 if none is due."""
-    alert = connection.execute(_NEXT).one_or_none()
+    """Store the suggested suspects of one due alert, and request newer suggestions.
+
+    Return 1, or 0 if no alert is due. Requests are made only with `searches_names`, and within
+    `pages_per_day`, the user's daily allowance.
+    """
+    alert = connection.execute(_LOCK_DUE_ALERT).one_or_none()
     if alert is None:
         return 0
-    values = {"alert": alert.id, "now": read_now(connection)}
-    answers = read_answers(connection, alert.searches).values()
-    if named := [values | one for one in _named(alert, answers)]:
-        connection.execute(_NAMED, named)
+    params = {"alert": alert.id, "now": read_now(connection)}
+    suggestions = read_answers(connection, alert.searches).values()
+    if matches := [params | match for match in _matching_suggestions(alert, suggestions)]:
+        connection.execute(_UPSERT_NAME_MATCH, matches)
     plan_checks(connection, alert.id)
-    connection.execute(_PLANNED, values)
-    room = MAX_WAITING - count_waiting(connection, alert.user_id, Pool.BULK)
+    connection.execute(_SET_PLANNED_AT, params)
+    free_slots = MAX_WAITING - count_waiting(connection, alert.user_id, Pool.BULK)
+    # Repeat name searches less often when the user's share of paid searches is too small.
     max_age = FRESH_SECONDS * read_billed_stretch(connection, alert.user_id)
     for search in sorted(alert.searches) if searches_names else ():
-        if room > 0 and checks_left(connection, alert.user_id, pages_per_day) != 0:
-            room -= request_suggestions(
+        if free_slots > 0 and checks_left(connection, alert.user_id, pages_per_day) != 0:
+            free_slots -= request_suggestions(
                 connection, search, user_id=alert.user_id, pool=Pool.BULK, max_age_s=max_age
             )
     return 1
 
 
-def _named(alert: Row[Any], answers: Iterable[Answer]) -> Iterator[dict[str, str | None]]:
-    """Yield the suggestions that have a brand word. The archive also suggests parts of words."""
-    for answer in answers:
-        for one in answer.advertisers:
-            if words := [word for word in alert.words if says(one.name or "", word)]:
-                yield {"target": one.advertiser_id, "name": one.name, "word": words[0]}
-        for suggested in answer.domains:
+def _matching_suggestions(
+    alert: Row[Any], results: Iterable[Answer]
+) -> Iterator[dict[str, str | None]]:
+    """Yield the suggestions that contain a brand word; the archive also returns partial matches."""
+    for result in results:
+        for account in result.advertisers:
+            if words := [word for word in alert.words if says(account.name or "", word)]:
+                yield {"target": account.advertiser_id, "name": account.name, "word": words[0]}
+        for suggested in result.domains:
             with suppress(InvalidDomain):
                 domain = DomainName.parse(suggested)
                 words = [word for word in alert.words if is_named(domain, word)]

@@ -1,5 +1,5 @@
-"""Lists of domains: who sees and edits each, its clients and rivals, and its table.
+"""Users' lists of domains: permissions, client and rival roles, and the table on a list's page.
 
-Start at `lists`. Only this package, `watches` and `tracking.scope` name the tables of lists. Other
-subjects take the SQL for their own statements from `tracking.scope`.
+Start at `lists`. Only this package, `watches` and `tracking.scope` refer to the database tables of
+lists. Other packages build their statements from the SQL fragments in `tracking.scope`.
 """

@@ -1,4 +1,9 @@
-"""Cancel the checks of lists. Those that somebody else wants continue; what was read is kept."""
+"""Cancel checks when a user stops a domain list's checks, or no longer follows a domain.
+
+A check (a row of `fetches`) is one update of a domain's ads. Several parties can request the same
+check, such as `lists:7` (the lists of user 7) and `schedule:7` (that user's automatic checks). A
+check ends only when its last party withdraws, and the ads that it has already fetched stay.
+"""
 
 from collections.abc import Iterator, Sequence
 from typing import Any
@@ -13,15 +18,15 @@ from ppcfetch.queue.postgres.kinds import cancel
 from ppcfetch.tracking.scope import WANTED
 
 BATCH = 500
-"""Checks that are cancelled in one transaction."""
+"""At most this many checks are cancelled in one transaction."""
 
-_CHECKS_OF_LIST = text("""
+_SELECT_LIST_CHECKS = text("""
 SELECT id FROM fetches
 WHERE state = 'active' AND domain IN (SELECT domain FROM list_domains WHERE list_id = :list)
 ORDER BY id
 """)
 
-_CHECKS_OF_PERSON = text("""
+_SELECT_USER_CHECKS = text("""
 SELECT id FROM fetches
 WHERE state = 'active'
     AND (CAST(:domains AS text[]) IS NULL OR domain = ANY(CAST(:domains AS text[])))
@@ -33,9 +38,9 @@ WHERE state = 'active'
 ORDER BY id
 """)
 
-# One row is a check of a domain that the person no longer lists or watches. Its `watcher` is
+# One row is a check of a domain that the user no longer lists or watches. Its `watcher` is
 # another user who has the domain checked regularly, if there is one.
-_ORPHANED_CHECKS = text(f"""
+_SELECT_ORPHANS = text(f"""
 SELECT id, (
     SELECT min(user_id) FROM ({WANTED}) wanted WHERE wanted.domain = fetches.domain
 ) AS watcher
@@ -52,14 +57,14 @@ WHERE id = ANY(CAST(:ids AS bigint[]))
 
 
 def requester_of(user_id: int) -> str:
-    """Return whose turn checks of a person's lists take: not that of their single checks."""
+    """Return the party for a user's lists, which queues separately from their single checks."""
     return f"lists:{user_id}"
 
 
 def cancel_list(engine: Engine, list_id: int, user_id: int) -> int:
     """Cancel the checks that the owner requested for a list; return how many."""
     with translated(), engine.begin() as connection:
-        fetch_ids = connection.scalars(_CHECKS_OF_LIST, {"list": list_id}).all()
+        fetch_ids = connection.scalars(_SELECT_LIST_CHECKS, {"list": list_id}).all()
     cancelled = 0
     for batch in _batches(fetch_ids):
         with translated(), engine.begin() as connection:
@@ -69,24 +74,28 @@ def cancel_list(engine: Engine, list_id: int, user_id: int) -> int:
 
 
 def cancel_orphans(engine: Engine, user_id: int, domains: Sequence[str] | None = None) -> int:
-    """Cancel a person's checks of these or any domains that no list or watch needs any more."""
+    """Cancel a user's checks that no list or watch needs any more, and return how many ended.
+
+    If `domains` is given, only the checks of those domains are considered.
+    """
     parties = [requester_of(user_id), f"schedule:{user_id}"]
     with translated(), engine.begin() as connection:
-        values = {"user": user_id, "parties": parties, "domains": domains}
-        fetch_ids = connection.scalars(_CHECKS_OF_PERSON, values).all()
+        params = {"user": user_id, "parties": parties, "domains": domains}
+        fetch_ids = connection.scalars(_SELECT_USER_CHECKS, params).all()
     cancelled = 0
     for batch in _batches(fetch_ids):
         with translated(), engine.begin() as connection:
             keep_from_joining(connection, batch)
-            orphans = connection.execute(_ORPHANED_CHECKS, {"ids": batch, "user": user_id}).all()
+            orphans = connection.execute(_SELECT_ORPHANS, {"ids": batch, "user": user_id}).all()
             _add_watchers(connection, orphans)
             cancelled += _withdraw(connection, [check.id for check in orphans], parties)
     return cancelled
 
 
 def _add_watchers(connection: Connection, orphans: Sequence[Row[Any]]) -> None:
-    """Let other users' watches join the checks. The schedule itself joins no active check."""
-    lock_parties(connection, [check.id for check in orphans])  # Jobs are locked in one order.
+    """Add other watchers as parties, because the scheduler itself never joins an active check."""
+    # Lock all jobs first, so that they are locked in a consistent order.
+    lock_parties(connection, [check.id for check in orphans])
     for watcher in {check.watcher for check in orphans} - {None}:
         watched = [check.id for check in orphans if check.watcher == watcher]
         add_party(connection, watched, f"schedule:{watcher}")
@@ -97,10 +106,10 @@ def _batches(fetch_ids: Sequence[int]) -> Iterator[Sequence[int]]:
 
 
 def _withdraw(connection: Connection, fetch_ids: Sequence[int], parties: Sequence[str]) -> int:
-    """Withdraw some parties from checks; return how many have ended."""
+    """Remove parties from checks, cancel the checks left without any, and return their number."""
     checks = lock_parties(connection, fetch_ids)
-    own = [check for check in checks if any(party in check for party in parties)]
-    unwanted = leave_checks(connection, own, parties)
-    jobs = [check.job_id for check in unwanted]
-    cancel(connection, jobs, KINDS)
-    return len(jobs)
+    requested = [check for check in checks if any(party in check for party in parties)]
+    unwanted = leave_checks(connection, requested, parties)
+    job_ids = [check.job_id for check in unwanted]
+    cancel(connection, job_ids, KINDS)
+    return len(job_ids)

@@ -1,4 +1,7 @@
-"""Which rows of a list a person has chosen, and in which order."""
+"""Filter and sort the table of a domain list in Python, for the list's page and its downloads.
+
+Each row is a domain. `lists.table` implements the same tabs and most of the sort orders in SQL.
+"""
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
@@ -13,18 +16,20 @@ from ppcfetch.words import LOCALE
 
 
 class Tab(StrEnum):
-    """A choice of rows."""
+    """A tab above the table, which filters its rows."""
 
     ALL = "all"
     ACTIVE = "active"
     OTHERS = "others"
-    """Somebody else pays."""
+    """Domains with active ads from an advertiser marked as neither the owner nor a partner."""
     UNREVIEWED = "unreviewed"
     NEW = "new"
     QUIET = "quiet"
+    """Domains that have ads, but no active ones (shown within 30 days)."""
     NONE = "none"
     FAILED = "failed"
     UNREAD = "unread"
+    """Domains whose ads have never been fetched completely."""
     RUNNING = "running"
 
 
@@ -43,12 +48,12 @@ class Sort(StrEnum):
     RUNNING = "running"
 
 
-_VERDICTS = (Verdict.OTHER, None, Verdict.PARTNER, Verdict.OWN)
-"""What needs attention comes first."""
-_KEYS: Mapping[Sort, Callable[[ListedDomain], Any]] = {
+_VERDICT_ORDER = (Verdict.OTHER, None, Verdict.PARTNER, Verdict.OWN)
+"""Advertisers that need attention sort first: somebody else's, then unreviewed ones (None)."""
+_SORT_KEYS: Mapping[Sort, Callable[[ListedDomain], Any]] = {
     Sort.DOMAIN: lambda row: row.domain.name,
     Sort.PAYER: lambda row: (row.largest_label or "").casefold() or None,
-    Sort.VERDICT: lambda row: _VERDICTS.index(row.verdict) if row.ads else None,
+    Sort.VERDICT: lambda row: _VERDICT_ORDER.index(row.verdict) if row.ads else None,
     Sort.ACTIVE: lambda row: row.active,
     Sort.UNREVIEWED: lambda row: row.checked_at and (row.to_decide, row.new, row.active),
     Sort.RUNNING: lambda row: row.running_ads,
@@ -57,49 +62,49 @@ _KEYS: Mapping[Sort, Callable[[ListedDomain], Any]] = {
     Sort.SINCE: lambda row: row.first_shown,
     Sort.LAST: lambda row: row.last_shown,
 }
-_LARGEST_FIRST = frozenset(
+_DESCENDING_BY_DEFAULT = frozenset(
     {Sort.UNREVIEWED, Sort.NEW, Sort.RUNNING, Sort.ACTIVE, Sort.ADS, Sort.SINCE, Sort.LAST}
 )
-_COUNTRIES = {
+_COUNTRY_CODES = {
     word: code
     for code, name in LOCALE.territories.items()
     if len(code) == len("GB") and code.isalpha()
     for word in (code.casefold(), name.casefold())
 }
-"""Country codes by themselves and by names."""
+"""Maps lower-case country codes and names to codes: "de" and "germany" to "DE"."""
 
 
 @dataclass(frozen=True, slots=True)
 class RowChoice:
-    """What a person chose to see of a list."""
+    """The filter, sort order and page that a user has selected for a list's table."""
 
     list_id: int
     tab: Tab = Tab.ALL
     sort: Sort = Sort.UNREVIEWED
     reverse: bool = False
-    """Against the column's usual order."""
+    """Whether to reverse the column's default direction."""
     text: str = ""
-    """Part of a domain's or an advertiser's name, or a country."""
+    """The search text: part of a domain's or an advertiser's name, or a country."""
     page: int = 1
 
     @property
     def is_descending(self) -> bool:
-        """Whether the largest comes first."""
-        return (self.sort in _LARGEST_FIRST) is not self.reverse
+        """Whether the largest value comes first."""
+        return (self.sort in _DESCENDING_BY_DEFAULT) is not self.reverse
 
 
 def choose(
     connection: Connection, rows: Sequence[ListedDomain], choice: RowChoice
 ) -> Sequence[ListedDomain]:
-    """Return all rows that a choice includes, in its order. Unknown values come last."""
-    found = [row for row in rows if is_in(row, choice.tab)]
+    """Filter and sort rows, without paginating. Rows with no value to sort by come last."""
+    matches = [row for row in rows if is_in(row, choice.tab)]
     if choice.text:
-        found = _matching(connection, found, choice)
-    key = _KEYS[choice.sort]
-    known = sorted(
-        (row for row in found if key(row) is not None), key=key, reverse=choice.is_descending
+        matches = _filter_by_text(connection, matches, choice)
+    key = _SORT_KEYS[choice.sort]
+    sorted_rows = sorted(
+        (row for row in matches if key(row) is not None), key=key, reverse=choice.is_descending
     )
-    return [*known, *(row for row in found if key(row) is None)]
+    return [*sorted_rows, *(row for row in matches if key(row) is None)]
 
 
 def is_in(row: ListedDomain, tab: Tab) -> bool:
@@ -116,21 +121,21 @@ def is_in(row: ListedDomain, tab: Tab) -> bool:
     return tab is Tab.ALL or row.standing == tab.value
 
 
-def _matching(
+def _filter_by_text(
     connection: Connection, rows: Sequence[ListedDomain], choice: RowChoice
 ) -> list[ListedDomain]:
     """Return the rows that have the text in a name, or ads in the country that it names."""
-    wanted = choice.text.casefold()
-    country = _COUNTRIES.get(wanted)
-    shown_there = (
+    query = choice.text.casefold()
+    country = _COUNTRY_CODES.get(query)
+    domains_in_country = (
         domains_shown_in(connection, choice.list_id, country) if country else frozenset[str]()
     )
     return [
         row
         for row in rows
-        if row.domain.name in shown_there
+        if row.domain.name in domains_in_country
         or any(
-            wanted in name.casefold()
+            query in name.casefold()
             for name in (
                 row.domain.unicode,
                 row.advertiser or "",

@@ -1,4 +1,4 @@
-"""What every change of a list begins and ends with: the right to it, and the audit log."""
+"""Permission checks and audit logging, shared by the operations that change a domain list."""
 
 from typing import Any
 
@@ -9,18 +9,18 @@ from ppcfetch.infrastructure.audit import Action, OperatorAction, note
 from ppcfetch.tracking.scope import editable_by, visible_to
 from ppcfetch.words import _
 
-_LOCK = text(f"""
+_LOCK_LIST = text(f"""
 SELECT user_id, name, shared, refresh_every, for_team,
     id IN (SELECT id FROM ({editable_by(":user")}) edited) AS can_edit
 FROM ({visible_to(":user")}) lists WHERE id = :list FOR UPDATE
 """)
 
-_TEAM_NAME = text("SELECT name FROM lists WHERE id = :list AND for_team")
+_SELECT_TEAM_LIST_NAME = text("SELECT name FROM lists WHERE id = :list AND for_team")
 
 
 def require_editor(connection: Connection, list_id: int, user_id: int) -> Row[Any]:
-    """Lock a list that a person may edit, and return its row. Raises: NotFound, NotAllowedNow."""
-    row = connection.execute(_LOCK, {"list": list_id, "user": user_id}).one_or_none()
+    """Lock a list that the user may edit, and return its row. Raises: NotFound, NotAllowedNow."""
+    row = connection.execute(_LOCK_LIST, {"list": list_id, "user": user_id}).one_or_none()
     if row is None:
         raise NotFound(f"there is no list {list_id}")
     if not row.can_edit:
@@ -29,7 +29,7 @@ def require_editor(connection: Connection, list_id: int, user_id: int) -> Row[An
 
 
 def require_owner(connection: Connection, list_id: int, user_id: int) -> Row[Any]:
-    """Lock a person's own list, and return its row. Raises: NotFound, NotAllowedNow."""
+    """Lock a list that the user owns, and return its row. Raises: NotFound, NotAllowedNow."""
     row = require_editor(connection, list_id, user_id)
     if row.user_id != user_id:
         raise NotAllowedNow(_("Only the owner of this list can delete it or change who sees it."))
@@ -37,8 +37,8 @@ def require_owner(connection: Connection, list_id: int, user_id: int) -> Row[Any
 
 
 def log_edit(connection: Connection, list_id: int, user_id: int, what: str) -> None:
-    """Record in the audit log what somebody does to a list, if it is open to the team."""
-    name = connection.scalar(_TEAM_NAME, {"list": list_id})
+    """Record the change `what` in the audit log, but only for a list that the team can edit."""
+    name = connection.scalar(_SELECT_TEAM_LIST_NAME, {"list": list_id})
     if name is not None:
         action = OperatorAction(f"user {user_id}", Action.EDIT_LIST, f"“{name}”: {what}")
         note(connection, action, f"list {list_id}")

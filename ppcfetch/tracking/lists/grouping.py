@@ -1,4 +1,4 @@
-"""Under which list the inbox and notifications show the news of a domain."""
+"""Choose the domain lists under which the inbox and notifications group a domain's news."""
 
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any
@@ -8,7 +8,9 @@ from sqlalchemy import Connection, Row
 from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.tracking.scope import editable_by, visible_to
 
-_FOLLOWED = f"""
+# The lists that the user edits, watches or subscribes to. Lists in which the domain is a client
+# rather than a rival come first, then own and team lists, then the oldest.
+_USER_LISTS_SQL = f"""
 FROM ({visible_to(":viewer")}) seen JOIN list_domains ON list_id = seen.id
 WHERE domain = ANY(CAST(:domains AS text[])) AND (
     seen.id IN (SELECT id FROM ({editable_by(":viewer")}) edited)
@@ -17,11 +19,13 @@ WHERE domain = ANY(CAST(:domains AS text[])) AND (
 )
 ORDER BY domain, is_rival, seen.user_id <> :viewer AND NOT seen.for_team, seen.id
 """
-_LISTS = planned_once(f"SELECT DISTINCT ON (domain) domain, seen.id, seen.name {_FOLLOWED}")
-_EVERY_LIST = planned_once(f"SELECT domain, seen.id, seen.name {_FOLLOWED}")
+_SELECT_FIRST_LISTS = planned_once(
+    f"SELECT DISTINCT ON (domain) domain, seen.id, seen.name {_USER_LISTS_SQL}"
+)
+_SELECT_ALL_LISTS = planned_once(f"SELECT domain, seen.id, seen.name {_USER_LISTS_SQL}")
 
-# The team's watch on a list is stored as that of its owner.
-_CHECKED = planned_once(f"""
+# When a team watches a list, the watch is stored under the list's owner.
+_SELECT_CHECKED_LISTS = planned_once(f"""
 SELECT id, name, (SELECT count(*) FROM list_domains WHERE list_id = seen.id) AS domains
 FROM ({visible_to(":viewer")}) seen
 WHERE id IN (SELECT list_id FROM list_watches WHERE user_id = :viewer)
@@ -33,26 +37,26 @@ ORDER BY name, id LIMIT :count
 
 
 def read_checked_lists(connection: Connection, user_id: int, count: int) -> Sequence[Row[Any]]:
-    """Return the lists that a person or their team watches or has given a schedule, by name."""
-    return connection.execute(_CHECKED, {"viewer": user_id, "count": count}).all()
+    """Return up to `count` lists that a user or their team watches or schedules, sorted by name."""
+    return connection.execute(_SELECT_CHECKED_LISTS, {"viewer": user_id, "count": count}).all()
 
 
 def read_lists_of(
     connection: Connection, user_id: int, domains: Collection[str]
 ) -> Mapping[str, tuple[int, str]]:
-    """Return the ID and name of the person's first list with each domain, if there is one.
+    """Map each domain to the (ID, name) of the user's first list that contains it, if any.
 
     A domain that is a client in one list and a rival in another belongs to the former.
     """
-    rows = connection.execute(_LISTS, {"viewer": user_id, "domains": list(domains)})
+    rows = connection.execute(_SELECT_FIRST_LISTS, {"viewer": user_id, "domains": list(domains)})
     return {row.domain: (row.id, row.name) for row in rows}
 
 
 def read_every_list_of(
     connection: Connection, user_id: int, domains: Collection[str]
 ) -> Mapping[str, Sequence[tuple[int, str]]]:
-    """Return all the person's lists with each domain, that of `read_lists_of` first."""
+    """Like `read_lists_of`, but return all lists with each domain, in order of preference."""
     lists: dict[str, list[tuple[int, str]]] = {}
-    for row in connection.execute(_EVERY_LIST, {"viewer": user_id, "domains": list(domains)}):
+    for row in connection.execute(_SELECT_ALL_LISTS, {"viewer": user_id, "domains": list(domains)}):
         lists.setdefault(row.domain, []).append((row.id, row.name))
     return lists

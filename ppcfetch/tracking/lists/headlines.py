@@ -1,4 +1,9 @@
-"""What a list says first about its domains: the same events as their own pages."""
+"""Read the headline of each domain in a list's table: its most important recent event.
+
+The domain's own page shows the same event. Candidates include acts (launches, stops and similar
+changes in the number of ads), moves (changed offers or phrases, such as a price cut) and takedowns
+(almost all running ads have left the archive early).
+"""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
@@ -24,10 +29,10 @@ from ppcfetch.tracking.news.reading.takedowns import read_takedowns
 from ppcfetch.tracking.news.rows.ranking import group
 from ppcfetch.tracking.news.words.descriptions import with_period
 
-_MOVES = 5
-"""Of a domain, among which its headline is chosen."""
+_MOVES_PER_DOMAIN = 5
+"""Only this many of a domain's biggest moves are candidates for its headline."""
 
-_TAKEN_DOWN = text("""
+_SELECT_TAKEN_DOWN = text("""
 SELECT domain FROM takedowns JOIN list_domains USING (domain)
 WHERE list_id = :list ORDER BY day DESC, domain
 """)
@@ -36,34 +41,39 @@ WHERE list_id = :list ORDER BY day DESC, domain
 def read_headlines(
     connection: Connection, rows: Sequence[ListedDomain], viewer: int
 ) -> Mapping[DomainName, Entry]:
-    """Return the headlines of those rows that have one. An old check has only its takedown."""
-    checked = {row.domain: archive_day(row.checked_at) for row in rows if row.checked_at}
-    fresh = {domain: day for domain, day in checked.items() if archive_today() - day <= RECENT}
+    """Return headlines by domain. For a domain not checked recently, only a takedown qualifies."""
+    checked_on = {row.domain: archive_day(row.checked_at) for row in rows if row.checked_at}
+    fresh = {domain: day for domain, day in checked_on.items() if archive_today() - day <= RECENT}
     earliest = min(fresh.values(), default=archive_today())
     span = Span(warned_from=earliest - HEADLINE_DAYS, with_move=False)
-    found = read_events(connection, fresh, span, viewer, kinds=REPORTED - ACTS, routine=False)
-    found += read_events(connection, fresh, Span(first_day=earliest - ACTIVE), viewer, kinds=ACTS)
+    candidates = read_events(connection, fresh, span, viewer, kinds=REPORTED - ACTS, routine=False)
+    candidates += read_events(
+        connection, fresh, Span(first_day=earliest - ACTIVE), viewer, kinds=ACTS
+    )
     first_days = {domain: day - HEADLINE_DAYS + timedelta(days=1) for domain, day in fresh.items()}
     last_day = max([archive_today(), *fresh.values()])
-    found = read_biggest_moves(
-        connection, first_days, last_day, viewer, of_each=_MOVES, beside=found
+    candidates = read_biggest_moves(
+        connection, first_days, last_day, viewer, of_each=_MOVES_PER_DOMAIN, beside=candidates
     ).events
-    events = group(found, lambda one: one.domain)
-    takedowns = group(read_takedowns(connection, checked), lambda one: one.domain)
+    by_domain = group(candidates, lambda event: event.domain)
+    takedowns = group(read_takedowns(connection, checked_on), lambda event: event.domain)
     headlines = [
         headline
-        for domain, day in checked.items()
-        if (headline := headline_among(events.get(domain, ()), takedowns.get(domain, ()), day))
+        for domain, day in checked_on.items()
+        if (headline := headline_among(by_domain.get(domain, ()), takedowns.get(domain, ()), day))
     ]
     entries = {}
-    for one, entry in zip(headlines, read_entries(connection, headlines), strict=True):
+    for event, entry in zip(headlines, read_entries(connection, headlines), strict=True):
         line = entry.line
-        if one.kind is Kind.NEW_ADS and checked[one.domain] - first_day_of(one) < HEADLINE_DAYS:
-            line = with_period(line, HEADLINE_DAYS, checked[one.domain])
-        entries[one.domain] = replace(entry, line=line)
+        if (
+            event.kind is Kind.NEW_ADS
+            and checked_on[event.domain] - first_day_of(event) < HEADLINE_DAYS
+        ):
+            line = with_period(line, HEADLINE_DAYS, checked_on[event.domain])
+        entries[event.domain] = replace(entry, line=line)
     return entries
 
 
 def read_taken_down(connection: Connection, list_id: int) -> Sequence[DomainName]:
-    """Return all domains of a list whose ads were taken down and are not back, the latest first."""
-    return [DomainName(name) for name in connection.scalars(_TAKEN_DOWN, {"list": list_id})]
+    """Return a list's domains whose ads were taken down and have not returned, the latest first."""
+    return [DomainName(name) for name in connection.scalars(_SELECT_TAKEN_DOWN, {"list": list_id})]

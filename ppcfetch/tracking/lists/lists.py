@@ -1,4 +1,9 @@
-"""Lists of domains that people keep: whose they are, who sees them, and what is in them."""
+"""Create, read and change users' domain lists, for the site, the API and the command line.
+
+A list has one owner. If it is `shared`, every signed-in user can see it; if it is `for_team`,
+colleagues and operators can edit it. Each domain in it is a client (whom the user works for) or a
+rival. Watching a list has its domains checked for new ads regularly, and shown in the inbox.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -21,30 +26,31 @@ from ppcfetch.tracking.scope import editable_by, visible_to
 from ppcfetch.words import _, number
 
 MAX_DOMAINS = 10_000
-"""In a list."""
+"""A list can contain at most this many domains."""
 MAX_LISTS = 200
-"""Of a person."""
+"""A user can own at most this many lists."""
 MAX_SHOWN = 500
-"""Own and shared lists that a person sees at once."""
+"""A user is shown at most this many lists, own and shared together."""
 MAX_NAME_LENGTH = 100
-_LOGGED = 10
-"""Domains that an entry of the audit log names."""
+_MAX_LOGGED = 10
+"""An audit log entry names at most this many domains."""
 
-_VISIBLE = f"({visible_to(':user')}) lists"
-_EDITABLE = f"SELECT id FROM ({editable_by(':user')}) edited"
-# The team has one watch on a list, which is stored as its owner's.
-_WATCHER = (
-    f"CASE WHEN lists.for_team AND lists.id IN ({_EDITABLE}) THEN lists.user_id ELSE :user END"
+_VISIBLE_SQL = f"({visible_to(':user')}) lists"
+_EDITABLE_SQL = f"SELECT id FROM ({editable_by(':user')}) edited"
+# The user ID under which a watch is stored. A team shares one watch, stored under the list's owner.
+_WATCHER_SQL = (
+    f"CASE WHEN lists.for_team AND lists.id IN ({_EDITABLE_SQL}) THEN lists.user_id ELSE :user END"
 )
 
-_LISTS = f"""
+# One row per list that `:user` may see, with the fields of `KeptList`.
+_LISTS_SQL = f"""
 SELECT lists.id, lists.name, lists.user_id, lists.shared, lists.refresh_every,
     lists.created_at, counted.domains, counted.running, counted.rivals, lists.for_team,
-    lists.id IN ({_EDITABLE}) AS can_edit,
+    lists.id IN ({_EDITABLE_SQL}) AS can_edit,
     EXISTS (
-        SELECT FROM list_watches WHERE list_id = lists.id AND user_id IN (:user, {_WATCHER})
+        SELECT FROM list_watches WHERE list_id = lists.id AND user_id IN (:user, {_WATCHER_SQL})
     ) AS watched
-FROM {_VISIBLE}
+FROM {_VISIBLE_SQL}
 CROSS JOIN LATERAL (
     SELECT count(*) AS domains, count(fetches.id) AS running,
         count(*) FILTER (WHERE is_rival) AS rivals
@@ -54,24 +60,24 @@ CROSS JOIN LATERAL (
 ) counted
 """
 # A disabled account's shared list is offered only to its team, and to those who follow it.
-_ALL = text(f"""
-SELECT * FROM ({_LISTS}) lists
+_SELECT_LISTS = text(f"""
+SELECT * FROM ({_LISTS_SQL}) lists
 WHERE can_edit OR watched
     OR EXISTS (SELECT FROM users WHERE users.id = lists.user_id AND disabled_at IS NULL)
     OR EXISTS (SELECT FROM subscriptions WHERE list_id = lists.id AND user_id = :user)
 ORDER BY lists.user_id = :user DESC, can_edit DESC, lists.created_at DESC, lists.id DESC
 LIMIT :count
 """)
-_ONE = planned_once(f"{_LISTS} WHERE lists.id = :list")
+_SELECT_LIST = planned_once(f"{_LISTS_SQL} WHERE lists.id = :list")
 
-_CREATE = text("""
+_INSERT_LIST = text("""
 INSERT INTO lists (user_id, name)
 SELECT :user, :name WHERE (SELECT count(*) FROM lists WHERE user_id = :user) < :most
 ON CONFLICT (user_id, name) DO NOTHING
 RETURNING id
 """)
-_NAMED = text("SELECT id FROM lists WHERE user_id = :user AND name = :name")
-_CONTAINING = text("""
+_SELECT_BY_NAME = text("SELECT id FROM lists WHERE user_id = :user AND name = :name")
+_SELECT_BY_DOMAIN = text("""
 SELECT id, user_id FROM lists JOIN list_domains ON list_id = id WHERE domain = :domain
 """)
 _IS_UNUSED = text("""
@@ -83,23 +89,23 @@ SELECT NOT EXISTS (
 )
 """)
 
-_CHANGE = text("""
+_UPDATE_LIST = text("""
 UPDATE lists SET name = :name, shared = :shared, refresh_every = :refresh_every,
     scheduled_at = CASE WHEN refresh_every IS DISTINCT FROM CAST(:refresh_every AS interval)
         THEN now() ELSE scheduled_at END
 WHERE id = :list
 """)
-# For good: sharing the list again must not revive the links.
-_END_REPORTS = text(f"""
+# The reports are deleted, not hidden: sharing the list again must not revive their links.
+_DELETE_NON_EDITOR_REPORTS = text(f"""
 DELETE FROM reports
 WHERE list_id = :list AND list_id NOT IN (SELECT id FROM ({editable_by("reports.user_id")}) edited)
 """)
-_OPEN = text("UPDATE lists SET for_team = :for_team WHERE id = :list")
-_NAMES = text("SELECT domain FROM list_domains WHERE list_id = :list")
-_DELETE = text("DELETE FROM lists WHERE id = :list")
-_OWNED = text("SELECT count(*) FROM lists WHERE user_id = :user")
+_SET_FOR_TEAM = text("UPDATE lists SET for_team = :for_team WHERE id = :list")
+_SELECT_DOMAINS = text("SELECT domain FROM list_domains WHERE list_id = :list")
+_DELETE_LIST = text("DELETE FROM lists WHERE id = :list")
+_COUNT_OWN_LISTS = text("SELECT count(*) FROM lists WHERE user_id = :user")
 
-_ADD = text("""
+_ADD_DOMAINS = text("""
 INSERT INTO list_domains (list_id, domain, is_rival)
 SELECT :list, domain, domain IN (SELECT unnest(CAST(:rivals AS text[])))
 FROM unnest(CAST(:domains AS text[])) AS added (domain) ORDER BY domain
@@ -109,62 +115,62 @@ _SET_ROLE = text("""
 UPDATE list_domains SET is_rival = :is_rival
 WHERE list_id = :list AND domain = ANY(CAST(:domains AS text[]))
 """)
-_ATTACH = text("""
+_ATTACH_ALERT = text("""
 INSERT INTO list_alerts (list_id, alert_id)
 SELECT list_id, id FROM brand_alerts JOIN list_domains USING (domain)
 WHERE list_id = :list AND user_id = :user AND domain = ANY(CAST(:domains AS text[]))
 ON CONFLICT DO NOTHING
 """)
-_DETACH = text("""
+_DETACH_ALERTS = text("""
 DELETE FROM list_alerts USING brand_alerts
 WHERE list_id = :list AND id = alert_id AND domain = ANY(CAST(:domains AS text[]))
     AND user_id = coalesce(CAST(:user AS bigint), user_id)
 """)
-_REMOVE = text("""
+_REMOVE_DOMAINS = text("""
 DELETE FROM list_domains WHERE list_id = :list AND domain = ANY(CAST(:domains AS text[]))
 """)
-_COUNT = text("SELECT count(*) FROM list_domains WHERE list_id = :list")
+_COUNT_DOMAINS = text("SELECT count(*) FROM list_domains WHERE list_id = :list")
 
 _WATCH = text(f"""
 INSERT INTO list_watches (user_id, list_id)
-SELECT {_WATCHER}, id FROM {_VISIBLE} WHERE id = :list
+SELECT {_WATCHER_SQL}, id FROM {_VISIBLE_SQL} WHERE id = :list
 ON CONFLICT DO NOTHING
 """)
 _UNWATCH = text(f"""
 DELETE FROM list_watches
-WHERE list_id = :list AND user_id IN (:user, (SELECT {_WATCHER} FROM lists WHERE id = :list))
+WHERE list_id = :list AND user_id IN (:user, (SELECT {_WATCHER_SQL} FROM lists WHERE id = :list))
 """)
 
 
 @dataclass(frozen=True, slots=True)
 class KeptList:
-    """A list as one of the people sees it who may."""
+    """A domain list, with the permissions of the user who is viewing it."""
 
     id: int
     name: str
     user_id: int
-    """Whose list it is."""
+    """The list's owner."""
     shared: bool
     refresh_every: timedelta | None
     created_at: datetime
     domains: int
     running: int
-    """Domains that are being checked."""
+    """How many of its domains are being checked."""
     watched: bool
-    """Whether the person, or their team, watches every domain of it."""
+    """Whether the viewer, or their team, watches the list."""
     rivals: int = 0
     """How many of its domains are rivals. The others are clients."""
     for_team: bool = False
-    """Whether it is open to the colleagues and operators."""
+    """Whether colleagues and operators may edit it."""
     can_edit: bool = False
-    """Whether the person may change it, and sees its notes and attached alerts."""
+    """Whether the viewer may change it, and sees its notes and attached alerts."""
 
 
 class PostgresLists:
-    """Lists of domains. Reads go to an engine that may be unable to write.
+    """Stores domain lists. The `reading` engine may be read-only.
 
-    Raises: NotFound from every method that names a list which the person may not see;
-    NotAllowedNow from those that change one which they may not edit.
+    Methods raise NotFound for a list that the user may not see, and NotAllowedNow for a change to a
+    list that the user may not edit.
     """
 
     def __init__(self, reading: Engine, writing: Engine) -> None:
@@ -172,33 +178,35 @@ class PostgresLists:
         self._writing = writing
 
     def visible_to(self, user_id: int) -> Sequence[KeptList]:
-        """Return a person's own lists, the team's and then the shared ones, newest first."""
-        values = {"user": user_id, "count": MAX_SHOWN}
+        """Return a user's own lists, the team's and then the shared ones, newest first."""
+        params = {"user": user_id, "count": MAX_SHOWN}
         with translated(), self._reading.begin() as connection:
-            return [_kept(row) for row in connection.execute(_ALL, values)]
+            return [_list_from_row(row) for row in connection.execute(_SELECT_LISTS, params)]
 
     def get(self, list_id: int, user_id: int) -> KeptList:
-        """Return a list."""
+        """Return a list that the user may see."""
         with translated(), self._reading.begin() as connection:
-            row = connection.execute(_ONE, {"list": list_id, "user": user_id}).one_or_none()
+            row = connection.execute(_SELECT_LIST, {"list": list_id, "user": user_id}).one_or_none()
         if row is None:
-            raise _unknown(list_id)
-        return _kept(row)
+            raise _list_not_found(list_id)
+        return _list_from_row(row)
 
     def named(self, user_id: int, name: str) -> int | None:
-        """Return the person's own list of this name."""
+        """Return the ID of the user's own list with this name, or None."""
         with translated(), self._reading.begin() as connection:
-            found: int | None = connection.scalar(_NAMED, {"user": user_id, "name": _name(name)})
-        return found
+            list_id: int | None = connection.scalar(
+                _SELECT_BY_NAME, {"user": user_id, "name": _clean_name(name)}
+            )
+        return list_id
 
     def containing(self, domain: DomainName) -> list[tuple[int, int]]:
         """Return the ID and the owner of each list that has a domain."""
         with translated(), self._reading.begin() as connection:
-            rows = connection.execute(_CONTAINING, {"domain": domain.name})
+            rows = connection.execute(_SELECT_BY_DOMAIN, {"domain": domain.name})
             return [(row.id, row.user_id) for row in rows]
 
     def is_unused(self, list_id: int) -> bool:
-        """Return whether a list has no domain, saved ad, secret address or subscription."""
+        """Return whether a list has no domain, saved ad, secret URL or subscription."""
         with translated(), self._writing.begin() as connection:
             return bool(connection.scalar(_IS_UNUSED, {"list": list_id}))
 
@@ -210,16 +218,16 @@ class PostgresLists:
         rivals: Sequence[DomainName] = (),
     ) -> int:
         """Create a list and return its ID. Raises: NotAllowedNow, which says why it is refused."""
-        values = {"user": user_id, "name": _name(name), "most": MAX_LISTS}
+        params = {"user": user_id, "name": _clean_name(name), "most": MAX_LISTS}
         with translated(), self._writing.begin() as connection:
             count_alone(connection, user_id)
-            created: int | None = connection.scalar(_CREATE, values)
-            if created is None:
-                if connection.scalar(_NAMED, values) is not None:
-                    raise _taken(name)
-                raise _too_many()
-            _add(connection, created, domains, rivals)
-        return created
+            list_id: int | None = connection.scalar(_INSERT_LIST, params)
+            if list_id is None:
+                if connection.scalar(_SELECT_BY_NAME, params) is not None:
+                    raise _name_taken(name)
+                raise _too_many_lists()
+            _add_domains(connection, list_id, domains, rivals)
+        return list_id
 
     def change(
         self,
@@ -234,9 +242,9 @@ class PostgresLists:
 
         Only its owner can change whether it is shared.
         """
-        values = {
+        params = {
             "list": list_id,
-            "name": _name(name),
+            "name": _clean_name(name),
             "shared": shared,
             "refresh_every": refresh_every,
         }
@@ -245,60 +253,61 @@ class PostgresLists:
                 before = require_editor(connection, list_id, user_id)
                 if shared != before.shared:
                     require_owner(connection, list_id, user_id)
-                connection.execute(_CHANGE, values)
+                connection.execute(_UPDATE_LIST, params)
                 if not shared:
-                    connection.execute(_END_REPORTS, values)
+                    connection.execute(_DELETE_NON_EDITOR_REPORTS, params)
                 for key in ("name", "shared", "refresh_every"):
-                    if values[key] != getattr(before, key):
-                        log_edit(connection, list_id, user_id, f"set {key} to {values[key]}")
+                    if params[key] != getattr(before, key):
+                        log_edit(connection, list_id, user_id, f"set {key} to {params[key]}")
         except exc.IntegrityError:
-            raise _taken(name) from None
+            raise _name_taken(name) from None
 
     def set_for_team(self, list_id: int, user_id: int, *, for_team: bool) -> None:
-        """Open an own list to the colleagues and operators, or close it to them."""
+        """Allow or forbid colleagues and operators to edit a list. Only its owner can do this."""
         with translated(), self._writing.begin() as connection:
             may_open = is_member(connection, user_id, lock=True)
             if require_owner(connection, list_id, user_id).for_team == for_team:
                 return
             if for_team and not may_open:
                 raise NotAllowedNow(_("Only colleagues and operators can open a list to the team."))
+            # `log_edit` logs only while `for_team` is set, so exactly one of these two calls logs.
             log_edit(connection, list_id, user_id, "closed it to the team")
-            connection.execute(_OPEN, {"list": list_id, "for_team": for_team})
+            connection.execute(_SET_FOR_TEAM, {"list": list_id, "for_team": for_team})
             log_edit(connection, list_id, user_id, "opened it to the team")
             if not for_team:
                 end_access_to(connection, list_id)
 
     def require_editor(self, list_id: int, user_id: int) -> None:
-        """Return if a person may edit a list."""
+        """Raise unless the user may edit the list."""
         with translated(), self._writing.begin() as connection:
             require_editor(connection, list_id, user_id)
 
     def require_owner(self, list_id: int, user_id: int) -> None:
-        """Return if a list is the person's own."""
+        """Raise unless the user owns the list."""
         with translated(), self._writing.begin() as connection:
             require_owner(connection, list_id, user_id)
 
     def require_room(
         self, list_id: int | None, user_id: int, domains: Sequence[DomainName]
     ) -> None:
-        """Return if the domains would fit into a list, or into a new one. Nothing is stored."""
+        """Raise unless the domains would fit into the list, or a new one if `list_id` is None."""
         names = {domain.name for domain in domains}
         with translated(), self._writing.begin() as connection:
             if list_id is not None:
                 require_editor(connection, list_id, user_id)
-                names.update(connection.scalars(_NAMES, {"list": list_id}))
-            elif connection.scalar(_OWNED, {"user": user_id}) >= MAX_LISTS:
-                raise _too_many()
+                names.update(connection.scalars(_SELECT_DOMAINS, {"list": list_id}))
+            elif connection.scalar(_COUNT_OWN_LISTS, {"user": user_id}) >= MAX_LISTS:
+                raise _too_many_lists()
         if len(names) > MAX_DOMAINS:
-            raise _too_long()
+            raise _too_many_domains()
 
     def delete(self, list_id: int, user_id: int) -> None:
-        """Delete a list, and cancel the checks that only it needed. What was read stays."""
+        """Delete a list, and cancel the checks that only it needed. Fetched ads stay."""
         with translated(), self._writing.begin() as connection:
             require_owner(connection, list_id, user_id)
-            names = connection.scalars(_NAMES, {"list": list_id}).all()
+            names = connection.scalars(_SELECT_DOMAINS, {"list": list_id}).all()
             log_edit(connection, list_id, user_id, "deleted it")
-            connection.execute(_DELETE, {"list": list_id})
+            connection.execute(_DELETE_LIST, {"list": list_id})
         cancel_orphans(self._writing, user_id, names)
 
     def add(
@@ -314,31 +323,31 @@ class PostgresLists:
         """
         with translated(), self._writing.begin() as connection:
             require_editor(connection, list_id, user_id)
-            given = list(dict.fromkeys([*domains, *rivals]))
-            log_edit(connection, list_id, user_id, f"added {_listed(given)}")
-            return _add(connection, list_id, domains, rivals)
+            all_domains = list(dict.fromkeys([*domains, *rivals]))
+            log_edit(connection, list_id, user_id, f"added {_format_domains(all_domains)}")
+            return _add_domains(connection, list_id, domains, rivals)
 
     def set_role(
         self, list_id: int, user_id: int, domains: Sequence[DomainName], role: Role
     ) -> int:
         """Make domains clients or rivals; return how many of them are in the list."""
         names = [domain.name for domain in domains]
-        values = {"list": list_id, "domains": names, "is_rival": role is Role.RIVAL}
+        params = {"list": list_id, "domains": names, "is_rival": role is Role.RIVAL}
         with translated(), self._writing.begin() as connection:
             require_editor(connection, list_id, user_id)
-            if found := connection.execute(_SET_ROLE, values).rowcount:
-                what = f"set the role of {_listed(domains)} to {role}"
-                log_edit(connection, list_id, user_id, what)
-        return found
+            if updated := connection.execute(_SET_ROLE, params).rowcount:
+                description = f"set the role of {_format_domains(domains)} to {role}"
+                log_edit(connection, list_id, user_id, description)
+        return updated
 
     def set_role_everywhere(self, user_id: int, domain: DomainName, role: Role) -> None:
-        """Make a domain a client or a rival in a person's own watch. No list is changed."""
-        values = {"user": user_id, "domain": domain.name, "is_rival": role is Role.RIVAL}
+        """Set a domain's role in the user's own watch. Despite the name, no list is changed."""
+        params = {"user": user_id, "domain": domain.name, "is_rival": role is Role.RIVAL}
         with translated(), self._writing.begin() as connection:
-            connection.execute(SET_WATCH_ROLE, values)
+            connection.execute(SET_WATCH_ROLE, params)
 
     def show_mentions(self, list_id: int, user_id: int, *, shows: bool) -> None:
-        """Tell a list's editors when a rival's ad names a client, or no longer."""
+        """Set whether a list's editors are notified when a rival's ad names a client."""
         with translated(), self._writing.begin() as connection:
             require_editor(connection, list_id, user_id)
             connection.execute(SHOW_MENTIONS, {"list": list_id, "shows": shows})
@@ -347,11 +356,13 @@ class PostgresLists:
     def set_attached(
         self, list_id: int, user_id: int, domain: DomainName, *, is_attached: bool
     ) -> None:
-        """Show a person's brand alert for one of a list's domains to its editors, or no longer."""
-        values = {"list": list_id, "user": user_id, "domains": [domain.name]}
+        """Set whether the list's editors see the user's brand alert for one of its domains."""
+        params = {"list": list_id, "user": user_id, "domains": [domain.name]}
         with translated(), self._writing.begin() as connection:
             require_editor(connection, list_id, user_id)
-            if connection.execute(_ATTACH if is_attached else _DETACH, values).rowcount:
+            if connection.execute(
+                _ATTACH_ALERT if is_attached else _DETACH_ALERTS, params
+            ).rowcount:
                 verb = "attached" if is_attached else "detached"
                 log_edit(connection, list_id, user_id, f"{verb} the alert for {domain.name}")
 
@@ -359,41 +370,41 @@ class PostgresLists:
         """Remove domains from a list; return how many were there."""
         names = [domain.name for domain in domains]
         with translated(), self._writing.begin() as connection:
-            owner = require_editor(connection, list_id, user_id).user_id
-            values = {"list": list_id, "domains": names, "user": None}
-            connection.execute(_DETACH, values)
-            removed = connection.execute(_REMOVE, values).rowcount
+            owner_id = require_editor(connection, list_id, user_id).user_id
+            params = {"list": list_id, "domains": names, "user": None}
+            connection.execute(_DETACH_ALERTS, params)
+            removed = connection.execute(_REMOVE_DOMAINS, params).rowcount
             if removed:
-                log_edit(connection, list_id, user_id, f"removed {_listed(domains)}")
-        cancel_orphans(self._writing, owner, names)
+                log_edit(connection, list_id, user_id, f"removed {_format_domains(domains)}")
+        cancel_orphans(self._writing, owner_id, names)
         return removed
 
     def watch(self, list_id: int, user_id: int) -> None:
-        """Watch every domain of a list, now and later. The team watches its lists as one."""
-        values = {"list": list_id, "user": user_id}
+        """Watch all present and future domains of a list. A team shares one watch per list."""
+        params = {"list": list_id, "user": user_id}
         self.get(list_id, user_id)
         with translated(), self._writing.begin() as connection:
-            if connection.execute(_WATCH, values).rowcount and is_member(connection, user_id):
+            if connection.execute(_WATCH, params).rowcount and is_member(connection, user_id):
                 log_edit(connection, list_id, user_id, "watched it")
 
     def unwatch(self, list_id: int, user_id: int) -> None:
-        """Watch a list no longer."""
+        """Stop watching a list."""
         with translated(), self._writing.begin() as connection:
-            ended = connection.execute(_UNWATCH, {"list": list_id, "user": user_id}).rowcount
-            if ended and is_member(connection, user_id):
+            deleted = connection.execute(_UNWATCH, {"list": list_id, "user": user_id}).rowcount
+            if deleted and is_member(connection, user_id):
                 log_edit(connection, list_id, user_id, "stopped watching it")
 
     def cancel(self, list_id: int, user_id: int) -> int:
         """Cancel the checks that any editor requested for a list; return how many.
 
-        Those that somebody else wants as well continue, and what was read is kept.
+        Checks that somebody else has also requested continue, and fetched ads stay.
         """
         with translated(), self._writing.begin() as connection:
-            owner = require_editor(connection, list_id, user_id).user_id
-        return cancel_list(self._writing, list_id, owner)
+            owner_id = require_editor(connection, list_id, user_id).user_id
+        return cancel_list(self._writing, list_id, owner_id)
 
 
-def _kept(row: Row[Any]) -> KeptList:
+def _list_from_row(row: Row[Any]) -> KeptList:
     return KeptList(
         id=row.id,
         name=row.name,
@@ -410,50 +421,50 @@ def _kept(row: Row[Any]) -> KeptList:
     )
 
 
-def _name(typed: str) -> str:
-    """Return the name of a list as it is stored. Raises: NotAllowedNow."""
+def _clean_name(typed: str) -> str:
+    """Normalise the whitespace in a list's name, and validate its length. Raises: NotAllowedNow."""
     name = " ".join("".join(char if char.isprintable() else " " for char in typed).split())
     if not name:
         raise NotAllowedNow(_("Give the list a name."))
     if len(name) > MAX_NAME_LENGTH:
-        sentence = _("That name is too long: at most {} characters.")
-        raise NotAllowedNow(sentence.format(number(MAX_NAME_LENGTH)))
+        message = _("That name is too long: at most {} characters.")
+        raise NotAllowedNow(message.format(number(MAX_NAME_LENGTH)))
     return name
 
 
-def _taken(name: str) -> NotAllowedNow:
-    return NotAllowedNow(_("You already have a list named “{}”.").format(_name(name)))
+def _name_taken(name: str) -> NotAllowedNow:
+    return NotAllowedNow(_("You already have a list named “{}”.").format(_clean_name(name)))
 
 
-def _too_many() -> NotAllowedNow:
+def _too_many_lists() -> NotAllowedNow:
     return NotAllowedNow(_("You already have {} lists, the maximum.").format(number(MAX_LISTS)))
 
 
-def _too_long() -> NotAllowedNow:
+def _too_many_domains() -> NotAllowedNow:
     return NotAllowedNow(_("A list can have at most {} domains.").format(number(MAX_DOMAINS)))
 
 
-def _unknown(list_id: int) -> NotFound:
+def _list_not_found(list_id: int) -> NotFound:
     return NotFound(f"there is no list {list_id}")
 
 
-def _listed(domains: Sequence[DomainName]) -> str:
-    named = ", ".join(domain.name for domain in domains[:_LOGGED])
-    return f"{named} and {len(domains) - _LOGGED} more" if domains[_LOGGED:] else named
+def _format_domains(domains: Sequence[DomainName]) -> str:
+    names = ", ".join(domain.name for domain in domains[:_MAX_LOGGED])
+    return f"{names} and {len(domains) - _MAX_LOGGED} more" if domains[_MAX_LOGGED:] else names
 
 
-def _add(
+def _add_domains(
     connection: Connection,
     list_id: int,
     domains: Sequence[DomainName],
     rivals: Sequence[DomainName],
 ) -> int:
-    values = {
+    params = {
         "list": list_id,
         "domains": [domain.name for domain in (*domains, *rivals)],
         "rivals": [rival.name for rival in rivals],
     }
-    added = connection.execute(_ADD, values).rowcount
-    if connection.scalar(_COUNT, values) > MAX_DOMAINS:
-        raise _too_long()
+    added = connection.execute(_ADD_DOMAINS, params).rowcount
+    if connection.scalar(_COUNT_DOMAINS, params) > MAX_DOMAINS:
+        raise _too_many_domains()
     return added

@@ -1,4 +1,4 @@
-"""What belongs to an account: for its owner to read, and to hand on when it is deleted."""
+"""A user's lists, watches and brand alerts, as `ppcfetch.accounts` exports and deletes them."""
 
 from sqlalchemy import Connection, text
 
@@ -38,15 +38,16 @@ OWN_DATA = {
     """,
     "verdicts": OWN_VERDICTS,
 }
+"""The queries for a user's personal data export, by section name."""
 
 LAST_VISITS = "SELECT user_id, last_at FROM visits"
-"""When each person last opened their inbox."""
+"""Selects when each user last opened their inbox."""
 LIST_OWNERS = "SELECT id AS list_id, user_id FROM lists"
-"""Whose each list is."""
 
-# If the heir has another list of that name, this one gets a new name, which nobody can take
-# beforehand to keep an account from being deleted.
-_HAND_ON = text("""
+# Gives each shared list a new owner (`heir`), preferring enabled accounts. If the heir already has
+# a list of that name, a suffix is added. It is random, so that nobody can block the deletion of an
+# account by taking the name beforehand.
+_TRANSFER_SHARED_LISTS = text("""
 UPDATE lists SET user_id = heir.user_id, name = CASE
     WHEN EXISTS (SELECT FROM lists own WHERE own.user_id = heir.user_id AND own.name = lists.name)
     THEN left(lists.name, 90) || ' (' || left(CAST(gen_random_uuid() AS text), 6) || ')'
@@ -62,8 +63,8 @@ FROM (
 WHERE lists.id = heir.list_id AND lists.user_id = :user AND lists.shared
 """)
 
-# Whoever inherits a shared list could never read its notes.
-_FORGET_SAVED = text("""
+# Notes on saved ads were visible only to a list's editors, so the new owner must not inherit them.
+_DELETE_SAVED_ADS = text("""
 DELETE FROM saved_ads USING lists WHERE lists.id = list_id AND lists.user_id = :user
 """)
 
@@ -72,14 +73,14 @@ _LOCK_ALERTS = text("SELECT FROM brand_alerts WHERE user_id = :user ORDER BY id 
 
 
 def lock_alerts(connection: Connection, email: str) -> None:
-    """Lock a person's brand alerts, before the account is locked for deletion.
+    """Lock a user's brand alerts. Call this before locking the account for deletion.
 
-    Whoever holds an alert may still add rows that refer to its owner.
+    A transaction that holds an alert's lock may still insert rows that refer to the user.
     """
     connection.execute(_LOCK_ALERTS, {"user": connection.scalar(_LOCK_OWNER, {"email": email})})
 
 
 def hand_on_lists(connection: Connection, user_id: int) -> None:
-    """Give each shared list of a person to the oldest account that watches or subscribes to it."""
-    connection.execute(_FORGET_SAVED, {"user": user_id})
-    connection.execute(_HAND_ON, {"user": user_id})
+    """Give each of a user's shared lists to the oldest account that watches or subscribes to it."""
+    connection.execute(_DELETE_SAVED_ADS, {"user": user_id})
+    connection.execute(_TRANSFER_SHARED_LISTS, {"user": user_id})

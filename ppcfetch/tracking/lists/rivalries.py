@@ -1,4 +1,8 @@
-"""Which domain is whose rival: a list pairs each of its rivals with each of its clients."""
+"""Look up which domains are rivals of which clients, mainly to find and show mentions.
+
+In a domain list, clients are the domains that the user works for, and every rival competes with
+every client. A mention is a rival's ad that names a client (see `ppcfetch.tracking.brands`).
+"""
 
 from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
@@ -9,9 +13,9 @@ from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.tracking.scope import editable_by
 
 MAX_SOUGHT_CLIENTS = 50
-"""Of one list, in the order of their adding: a rival's ads are searched for so many names."""
+"""A rival's ads are searched for at most this many clients per list, those added first."""
 
-_CLIENTS = text(f"""
+_SELECT_CLIENTS = text(f"""
 SELECT DISTINCT rival.domain, client.domain FROM list_domains rival
 CROSS JOIN LATERAL (
     SELECT domain FROM list_domains WHERE list_id = rival.list_id AND NOT is_rival
@@ -20,7 +24,7 @@ CROSS JOIN LATERAL (
 WHERE rival.is_rival AND rival.domain = ANY(CAST(:rivals AS text[]))
 """)
 
-_EDITED = planned_once(f"""
+_SELECT_ROLES_BY_LIST = planned_once(f"""
 SELECT array_agg(domain) FILTER (WHERE NOT is_rival) AS clients,
     array_agg(domain) FILTER (WHERE is_rival) AS rivals
 FROM ({editable_by(":user")}) edited JOIN list_domains ON list_id = edited.id
@@ -37,13 +41,13 @@ WHERE shows_mentions AND rival.is_rival AND edited.id = coalesce(CAST(:list AS b
 """The mentions in the lists that `:user` edits, or in `:list` alone."""
 
 SHOW_MENTIONS = text("UPDATE lists SET shows_mentions = :shows WHERE id = :list")
-_SHOWS_MENTIONS = text("SELECT shows_mentions FROM lists WHERE id = :list")
+_SELECT_SHOWS_MENTIONS = text("SELECT shows_mentions FROM lists WHERE id = :list")
 
 
 def read_clients_of(connection: Connection, rivals: Collection[str]) -> Mapping[str, Sequence[str]]:
-    """Return the clients in anybody's lists for those of some domains that are rivals there."""
+    """Map rivals to their clients in all users' lists. Domains without clients are omitted."""
     clients = defaultdict(list)
-    for rival, client in connection.execute(_CLIENTS, {"rivals": list(rivals)}):
+    for rival, client in connection.execute(_SELECT_CLIENTS, {"rivals": list(rivals)}):
         clients[rival].append(client)
     return dict(clients)
 
@@ -51,14 +55,14 @@ def read_clients_of(connection: Connection, rivals: Collection[str]) -> Mapping[
 def read_rivals_of(
     connection: Connection, user_id: int, clients: Collection[str]
 ) -> Mapping[str, set[str]]:
-    """Return the rivals of each of some clients, from the lists that a person edits."""
+    """Map each client to its rivals in the lists that a user edits."""
     rivals: dict[str, set[str]] = {client: set() for client in clients}
-    for row in connection.execute(_EDITED, {"user": user_id}):
+    for row in connection.execute(_SELECT_ROLES_BY_LIST, {"user": user_id}):
         for client in rivals.keys() & row.clients:
             rivals[client].update(row.rivals)
     return rivals
 
 
 def read_shows_mentions(connection: Connection, list_id: int) -> bool:
-    """Return whether a list's editors are told when a rival's ad names a client."""
-    return bool(connection.scalar(_SHOWS_MENTIONS, {"list": list_id}))
+    """Return whether a list's editors are notified when a rival's ad names a client."""
+    return bool(connection.scalar(_SELECT_SHOWS_MENTIONS, {"list": list_id}))

@@ -1,4 +1,8 @@
-"""Whether a followed domain is a client or a rival. Only a client's advertisers are to decide."""
+"""The role of a domain in a list or watch: client or rival.
+
+A *client* is a domain that the user works for, say Oak; a *rival* competes with it, say Elm. Users
+are asked to review only the advertisers of clients. Roles also affect how news is ranked.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -13,16 +17,16 @@ from ppcfetch.tracking.news.event import Event
 from ppcfetch.tracking.news.rows.ranking import is_routine, with_clients
 from ppcfetch.tracking.scope import editable_by, in_inbox_of, rivals_of
 
-_ROLES = text("""
+_SELECT_ROLES = text("""
 SELECT domain, is_rival FROM list_domains WHERE list_id = :list ORDER BY is_rival, domain
 """)
 
-_RIVALS = planned_once(f"""
+_SELECT_RIVALS = planned_once(f"""
 SELECT domain FROM ({in_inbox_of(":user")}) own
 WHERE NOT is_client AND domain = ANY(CAST(:domains AS text[]))
 """)
 
-_WITH_RIVALS = planned_once(f"""
+_SELECT_CLIENTS_WITH_RIVALS = planned_once(f"""
 SELECT domain FROM ({editable_by(":user")}) own JOIN list_domains listed ON list_id = own.id
 WHERE domain = ANY(CAST(:domains AS text[])) AND NOT is_rival
     AND EXISTS (SELECT FROM list_domains WHERE list_id = listed.list_id AND is_rival)
@@ -35,7 +39,7 @@ UPDATE watches SET is_rival = :is_rival WHERE user_id = :user AND domain = :doma
 
 
 class Role(StrEnum):
-    """What a domain is to those who follow it."""
+    """Whether the user works for a domain or competes with it."""
 
     CLIENT = "client"
     RIVAL = "rival"
@@ -51,7 +55,7 @@ class Roles:
 
 def read_roles(connection: Connection, list_id: int) -> Roles:
     """Return the clients and the rivals of a list."""
-    rows = connection.execute(_ROLES, {"list": list_id}).all()
+    rows = connection.execute(_SELECT_ROLES, {"list": list_id}).all()
     return Roles(
         clients=[DomainName(row.domain) for row in rows if not row.is_rival],
         rivals=[DomainName(row.domain) for row in rows if row.is_rival],
@@ -61,24 +65,32 @@ def read_roles(connection: Connection, list_id: int) -> Roles:
 def read_rivals(
     connection: Connection, user_id: int, domains: Sequence[DomainName]
 ) -> frozenset[DomainName]:
-    """Return those of some domains that a person follows only as rivals."""
-    values = {"user": user_id, "domains": [domain.name for domain in domains]}
-    return frozenset(map(DomainName, connection.scalars(_RIVALS, values)))
+    """Return the given domains that a user follows only as rivals, never as clients."""
+    params = {"user": user_id, "domains": [domain.name for domain in domains]}
+    return frozenset(map(DomainName, connection.scalars(_SELECT_RIVALS, params)))
 
 
 def with_roles(connection: Connection, user_id: int, events: Sequence[Event]) -> list[Event]:
-    """Return events so that they are ranked with the person's clients before their rivals."""
-    told = {one.domain for one in events if one.move or not is_routine(one)}
-    rivals = read_rivals(connection, user_id, [*told]) if told else frozenset()
-    moved = [one.name for one in {one.domain for one in events if _is_planned(one)} - rivals]
-    values = {"user": user_id, "domains": moved}
-    clients = set(connection.scalars(_WITH_RIVALS, values)) if moved else ()
+    """Annotate events for ranking, so that the user's clients come before their rivals.
+
+    A client's deliberate changes get `is_known`, since the user presumably knows of them. This
+    applies only to a client that is listed with rivals, and is nowhere a rival itself.
+    """
+    notable = {event.domain for event in events if event.move or not is_routine(event)}
+    rivals = read_rivals(connection, user_id, [*notable]) if notable else frozenset()
+    changed = [
+        domain.name for domain in {event.domain for event in events if _is_planned(event)} - rivals
+    ]
+    params = {"user": user_id, "domains": changed}
+    clients = set(connection.scalars(_SELECT_CLIENTS_WITH_RIVALS, params)) if changed else ()
     return [
-        replace(one, is_known=True) if one.domain.name in clients and _is_planned(one) else one
-        for one in with_clients(events, rivals)
+        replace(event, is_known=True)
+        if event.domain.name in clients and _is_planned(event)
+        else event
+        for event in with_clients(events, rivals)
     ]
 
 
 def _is_planned(event: Event) -> bool:
-    """Return whether a client does such a thing on purpose. A stop may be an accident."""
+    """Return whether an event is deliberate, like a launch or a new offer. A stop may not be."""
     return event.move is not None or event.kind in {Kind.ADS_LAUNCHED, Kind.FORMAT_NEW}

@@ -1,6 +1,9 @@
-"""The rows of a list, in a few statements for any number of domains.
+"""Build the rows of a domain list's table, with a few queries for any number of domains.
 
-All numbers of a domain are about the day of its own last complete check.
+A row combines a domain's stored summary (see `lists.summary`) with the viewer's verdicts, which say
+whether an advertiser is the domain's own account, a partner or "somebody else". Its numbers are as
+of the domain's last complete check (a fetch of its ads). An ad is active if it was shown in the 30
+days before that check.
 """
 
 from collections.abc import Mapping, Sequence
@@ -25,7 +28,7 @@ from ppcfetch.verdicts.store import seen_verdicts
 from ppcfetch.words import plain
 
 MAX_NAMES = 20
-"""Advertisers that a row names as not reviewed."""
+"""A row names at most this many unreviewed advertisers."""
 
 LISTED = f"""
 FROM list_domains listed
@@ -38,7 +41,7 @@ LEFT JOIN (
     UNION ALL SELECT domain, true FROM stopped_checks
 ) running ON running.domain = listed.domain
 """
-# A failed check matters only until a later one is complete, or while none is running.
+# `has_failed` looks only at the latest check, so a newer running or complete check resets it.
 STATE = f"""
 listed.domain, listed.is_rival, counted.running_ads,
 domains.checked_at, domains.attempted_at, domains.ads, {IS_MISSING} AS is_missing,
@@ -48,18 +51,18 @@ domains.attempted_at IS DISTINCT FROM domains.checked_at AND (
     WHERE domain = listed.domain ORDER BY id DESC LIMIT 1
 ) IS true AS has_failed
 """
-_ROWS = f"""
+_ROWS_SQL = f"""
 SELECT {STATE}, now() AS now, summary.active, summary.new, summary.payers, summary.own,
     summary.strangers, summary.first_shown, summary.last_shown, summary.advertiser_id,
     (SELECT name FROM advertisers WHERE advertiser_id = summary.advertiser_id) AS name
 {LISTED}
 WHERE listed.list_id = :list
 """
-_ALL_ROWS = text(f"{_ROWS} ORDER BY listed.domain")
-_SOME_ROWS = text(f"{_ROWS} AND listed.domain = ANY(CAST(:domains AS text[]))")
+_SELECT_ALL_ROWS = text(f"{_ROWS_SQL} ORDER BY listed.domain")
+_SELECT_ROWS_BY_DOMAIN = text(f"{_ROWS_SQL} AND listed.domain = ANY(CAST(:domains AS text[]))")
 
-# The largest first. Only of somebody else are the active ads counted.
-_SAID = text(f"""
+# One row per advertiser with a verdict, largest first. `active` is counted only for somebody else.
+_SELECT_VERDICTS = text(f"""
 SELECT domain, advertiser_id, verdict, advertisers.name,
     CASE verdict WHEN '{WARNS}' THEN {ACTIVE_ADS} END AS active
 FROM ({seen_verdicts("domain = ANY(CAST(:domains AS text[]))")}) said
@@ -69,11 +72,11 @@ JOIN advertisers USING (advertiser_id)
 ORDER BY domain, held.ads DESC, advertiser_id
 """)
 
-_ADVERTISERS = text("""
+_SELECT_NAMES = text("""
 SELECT advertiser_id, name FROM advertisers WHERE advertiser_id = ANY(CAST(:ids AS text[]))
 """)
 
-_COUNTRIES = text("""
+_SELECT_COUNTRIES = text("""
 SELECT asked.domain, known.countries
 FROM unnest(CAST(:domains AS text[])) AS asked (domain)
 CROSS JOIN LATERAL (
@@ -86,7 +89,7 @@ CROSS JOIN LATERAL (
 WHERE known.countries IS NOT NULL
 """)
 
-_SHOWN_IN = text("""
+_SELECT_BY_COUNTRY = text("""
 SELECT domain FROM list_domains WHERE list_id = :list AND EXISTS (
     SELECT FROM ad_content
     WHERE ad_content.domain = list_domains.domain AND countries IS NOT NULL
@@ -95,19 +98,19 @@ SELECT domain FROM list_domains WHERE list_id = :list AND EXISTS (
 )
 """)
 
-_UNFINISHED = text("""
+_SELECT_WITH_BACKLOG = text("""
 SELECT domain FROM list_domains WHERE list_id = :list AND domain IN (
     SELECT domain FROM preview_backlog
     UNION SELECT domain FROM ad_content WHERE to_transcribe AND picture IS NOT NULL
 )
 """)
 
-_EXISTS = text("SELECT id FROM lists WHERE id = :list")
-_NAMES = text("SELECT domain FROM list_domains WHERE list_id = :list ORDER BY domain")
+_SELECT_LIST_ID = text("SELECT id FROM lists WHERE id = :list")
+_SELECT_DOMAINS = text("SELECT domain FROM list_domains WHERE list_id = :list ORDER BY domain")
 
 
 class Standing(StrEnum):
-    """What is known of a domain. Each has exactly one."""
+    """The status of a domain's ads and checks. Each domain has exactly one."""
 
     ACTIVE = "active"
     QUIET = "quiet"
@@ -130,7 +133,7 @@ class LargestPayer:
 
 @dataclass(frozen=True, slots=True)
 class ListedDomain:
-    """A row. Numbers are None until the domain was read to its end."""
+    """One domain's row in a list's table. Its numbers are None until a check has completed."""
 
     domain: DomainName
     standing: Standing
@@ -138,79 +141,80 @@ class ListedDomain:
     attempted_at: datetime | None = None
     is_running: bool = False
     is_asking: bool = False
-    """Whether the rest is so long that somebody has to want it."""
+    """Whether its check stopped at a spending limit, and needs a user's consent to continue."""
     active: int | None = None
     ads: int | None = None
     advertiser_id: str | None = None
-    """Who pays: somebody else before the owner, then the one with the most active ads."""
+    """The advertiser to show: somebody else with active ads, or else the one with most active
+    ads."""
     advertiser: str | None = None
     payers: int = 0
-    """Advertisers with active ads."""
+    """The number of advertisers with active ads."""
     verdict: Verdict | None = None
-    """Whose account that advertiser is; None if it is not reviewed."""
+    """The verdict on `advertiser_id`; None if it is not reviewed."""
     active_of_other: int | None = None
-    """How many of the active ads somebody else pays for, if that advertiser is named."""
+    """The number of active ads of `advertiser_id`, if that advertiser is somebody else."""
     first_shown: datetime | None = None
     last_shown: datetime | None = None
     countries: Sequence[str] = ()
     new: int | None = None
     """Ads first shown in the 7 days before the check."""
     unreviewed: int | None = None
-    """Active advertisers of which neither a verdict nor the evidence says whose they are."""
+    """The number of active advertisers that have no verdict and are not proven own accounts."""
     unreviewed_names: Sequence[str] = ()
-    """The newest of them first."""
+    """The names of up to `MAX_NAMES` unreviewed advertisers, the newest first."""
     unreviewed_ids: Sequence[str] = ()
     twins: Mapping[str, str] = field(default_factory=dict, compare=False, repr=False)
-    """What to call advertisers whose name another one has too."""
+    """Unambiguous labels, by ID, for advertisers that share their name with another."""
     is_rival: bool = False
 
     @property
     def role(self) -> Role:
-        """What the domain is in this list."""
+        """Whether the domain is a client or a rival in this list."""
         return Role.RIVAL if self.is_rival else Role.CLIENT
 
     @property
     def to_decide(self) -> int | None:
-        """The advertisers that are not reviewed, unless they are a rival's."""
+        """The number of advertisers to review. A rival's advertisers need no review."""
         return 0 if self.is_rival else self.unreviewed
 
     largest: LargestPayer | None = None
-    """Only if `advertiser_id` names somebody else in its place."""
+    """The advertiser with the most active ads, if it differs from `advertiser_id`."""
     taken_down_on: date | None = None
-    """The day of a takedown that lasts. Only `with_takedowns` fills it in."""
+    """The day its ads vanished from the archive, unless they are back. Set by `with_takedowns`."""
     running_ads: int | None = None
     is_partly_read: bool = False
     """Whether some ads are stored, although no check is complete."""
 
     @property
     def largest_label(self) -> str | None:
-        """What people read as the name of the one with the most active ads."""
+        """The display name of the advertiser with the most active ads."""
         if self.largest is None:
             return self.payer_label
-        key = self.largest.advertiser_id
-        return self.twins.get(key) or plain(self.largest.name) or key
+        largest_id = self.largest.advertiser_id
+        return self.twins.get(largest_id) or plain(self.largest.name) or largest_id
 
     @property
     def payer_label(self) -> str | None:
-        """What people read as the name of the one who pays."""
+        """The display name of `advertiser_id`."""
         return (
             self.twins.get(self.advertiser_id or "") or plain(self.advertiser) or self.advertiser_id
         )
 
     @property
     def unreviewed_label(self) -> str:
-        """Likewise of the newest one that is not reviewed."""
+        """The display name of the newest unreviewed advertiser."""
         return self.twins.get(self.unreviewed_ids[0]) or plain(self.unreviewed_names[0])
 
     @property
     def is_warning(self) -> bool:
-        """Whether somebody else pays at the moment."""
+        """Whether an advertiser marked as somebody else has active ads for the domain."""
         return bool(self.active) and self.verdict is WARNS
 
 
 @dataclass(frozen=True, slots=True)
 class ListRows:
-    """All rows of a list, by name, and the time that they are about."""
+    """All rows of a list, sorted by domain, and the time at which they were read."""
 
     now: datetime | None
     """None if the list is empty."""
@@ -218,90 +222,97 @@ class ListRows:
 
 
 def read_list_rows(connection: Connection, list_id: int, viewer: int | None = None) -> ListRows:
-    """Return a row for each domain of a list, without countries, as a person sees it."""
-    found = connection.execute(_ALL_ROWS, {"list": list_id}).all()
-    return ListRows(found[0].now if found else None, _rows(connection, found, viewer))
+    """Return a row for each domain of a list, with the viewer's verdicts but without countries."""
+    db_rows = connection.execute(_SELECT_ALL_ROWS, {"list": list_id}).all()
+    return ListRows(db_rows[0].now if db_rows else None, _build_rows(connection, db_rows, viewer))
 
 
 def read_some_rows(
     connection: Connection, list_id: int, viewer: int, domains: Sequence[str]
 ) -> Sequence[ListedDomain]:
-    """Return the same for some of its domains, in their order."""
-    found = connection.execute(_SOME_ROWS, {"list": list_id, "domains": domains})
-    by_name = {row.domain: row for row in found}
-    return _rows(connection, [by_name[name] for name in domains], viewer)
+    """Like `read_list_rows`, but only for the given domains and in their order."""
+    db_rows = connection.execute(_SELECT_ROWS_BY_DOMAIN, {"list": list_id, "domains": domains})
+    by_name = {row.domain: row for row in db_rows}
+    return _build_rows(connection, [by_name[name] for name in domains], viewer)
 
 
-def _rows(
-    connection: Connection, found: Sequence[Row[Any]], viewer: int | None
+def _build_rows(
+    connection: Connection, db_rows: Sequence[Row[Any]], viewer: int | None
 ) -> Sequence[ListedDomain]:
-    summaries: dict[str, Row[Any] | Summary] = {row.domain: row for row in found if row.checked_at}
-    if missing := [row.domain for row in found if row.is_missing]:
-        summaries |= {one.domain: one for one in summarise(connection, missing)}
-    said: dict[str, dict[str, Row[Any]]] = {domain: {} for domain in summaries}
-    verdicts = connection.execute(_SAID, {"domains": list(summaries), "viewer": viewer})
-    for verdict in as_named_tuples(verdicts.all()):
-        said[verdict.domain][verdict.advertiser_id] = verdict
+    summaries: dict[str, Row[Any] | Summary] = {
+        row.domain: row for row in db_rows if row.checked_at
+    }
+    if missing := [row.domain for row in db_rows if row.is_missing]:
+        summaries |= {summary.domain: summary for summary in summarise(connection, missing)}
+    verdicts: dict[str, dict[str, Row[Any]]] = {domain: {} for domain in summaries}
+    result = connection.execute(_SELECT_VERDICTS, {"domains": list(summaries), "viewer": viewer})
+    for verdict in as_named_tuples(result.all()):
+        verdicts[verdict.domain][verdict.advertiser_id] = verdict
     ids = [
-        one
+        advertiser_id
         for domain, summary in summaries.items()
-        for one in _unreviewed(summary, said[domain])[:MAX_NAMES]
+        for advertiser_id in _unreviewed_ids(summary, verdicts[domain])[:MAX_NAMES]
     ]
-    names = {row.advertiser_id: row.name for row in connection.execute(_ADVERTISERS, {"ids": ids})}
+    names = {row.advertiser_id: row.name for row in connection.execute(_SELECT_NAMES, {"ids": ids})}
     return [
-        _row(row, summaries[row.domain], said[row.domain], names)
+        _checked_row(row, summaries[row.domain], verdicts[row.domain], names)
         if row.checked_at
-        else _unread(row)
-        for row in found
+        else _unchecked_row(row)
+        for row in db_rows
     ]
 
 
 def domains_of_list(connection: Connection, list_id: int) -> Sequence[DomainName]:
-    """Return the domains of anybody's list, by name, for operators. Raises: NotFound."""
-    if connection.scalar(_EXISTS, {"list": list_id}) is None:
+    """Return a list's sorted domains, for operators: no permission is needed. Raises: NotFound."""
+    if connection.scalar(_SELECT_LIST_ID, {"list": list_id}) is None:
         raise NotFound(f"there is no list {list_id}")
-    return list(map(DomainName, connection.scalars(_NAMES, {"list": list_id})))
+    return list(map(DomainName, connection.scalars(_SELECT_DOMAINS, {"list": list_id})))
 
 
 def backlog_of_list(connection: Connection, list_id: int) -> Backlog:
-    """Return what is still to be read of the ads of a list's domains."""
-    return read_backlog(connection, connection.scalars(_UNFINISHED, {"list": list_id}).all())
+    """Return the backlog of a list's ads whose text or picture is still to be read."""
+    return read_backlog(
+        connection, connection.scalars(_SELECT_WITH_BACKLOG, {"list": list_id}).all()
+    )
 
 
 def domains_shown_in(connection: Connection, list_id: int, country: str) -> frozenset[str]:
     """Return the domains of a list with ads that were seen in a country."""
-    return frozenset(connection.scalars(_SHOWN_IN, {"list": list_id, "country": country}))
+    return frozenset(connection.scalars(_SELECT_BY_COUNTRY, {"list": list_id, "country": country}))
 
 
 def with_countries(connection: Connection, rows: Sequence[ListedDomain]) -> Sequence[ListedDomain]:
     """Return the rows with the countries where ads were shown, as far as that was looked up."""
-    names = {"domains": [row.domain.name for row in rows if row.ads]}
-    found: Mapping[str, Sequence[str]] = {
-        row.domain: row.countries for row in connection.execute(_COUNTRIES, names)
+    params = {"domains": [row.domain.name for row in rows if row.ads]}
+    countries: Mapping[str, Sequence[str]] = {
+        row.domain: row.countries for row in connection.execute(_SELECT_COUNTRIES, params)
     }
-    return [replace(row, countries=found.get(row.domain.name, ())) for row in rows]
+    return [replace(row, countries=countries.get(row.domain.name, ())) for row in rows]
 
 
 def with_takedowns(connection: Connection, rows: Sequence[ListedDomain]) -> Sequence[ListedDomain]:
     """Return the rows with the day of their takedown, if their ads are not back."""
-    days = {one.domain: one.day for one in read_takedowns(connection, (row.domain for row in rows))}
+    days = {
+        event.domain: event.day
+        for event in read_takedowns(connection, (row.domain for row in rows))
+    }
     return [
         replace(row, taken_down_on=days[row.domain]) if row.domain in days else row for row in rows
     ]
 
 
 def with_twins(connection: Connection, rows: Sequence[ListedDomain]) -> Sequence[ListedDomain]:
-    """Return the rows with equal names told apart."""
-    ids = {one for row in rows for one in (row.advertiser_id, *row.unreviewed_ids[:1]) if one}
+    """Return the rows with labels that distinguish advertisers of the same name."""
+    ids = {key for row in rows for key in (row.advertiser_id, *row.unreviewed_ids[:1]) if key}
     ids |= {row.largest.advertiser_id for row in rows if row.largest}
     twins = read_twins(connection, ids)
     return [replace(row, twins=twins) for row in rows]
 
 
-def _unread(row: Row[Any]) -> ListedDomain:
+def _unchecked_row(row: Row[Any]) -> ListedDomain:
     return ListedDomain(
         DomainName(row.domain),
-        _standing(row, 0),
+        _domain_status(row, 0),
         attempted_at=row.attempted_at,
         is_running=row.is_running,
         is_asking=row.is_asking,
@@ -310,31 +321,31 @@ def _unread(row: Row[Any]) -> ListedDomain:
     )
 
 
-def _unreviewed(summary: Row[Any] | Summary, said: Mapping[str, Row[Any]]) -> Sequence[str]:
-    return [one for one in summary.strangers if one not in said]
+def _unreviewed_ids(summary: Row[Any] | Summary, verdicts: Mapping[str, Row[Any]]) -> Sequence[str]:
+    return [advertiser_id for advertiser_id in summary.strangers if advertiser_id not in verdicts]
 
 
-def _row(
+def _checked_row(
     row: Row[Any],
     summary: Row[Any] | Summary,
-    said: Mapping[str, Row[Any]],
+    verdicts: Mapping[str, Row[Any]],
     names: Mapping[str, str | None],
 ) -> ListedDomain:
-    other = next((one for one in said.values() if one.active), None)
-    payer = other or summary
-    unreviewed = _unreviewed(summary, said)
+    somebody_else = next((judged for judged in verdicts.values() if judged.active), None)
+    advertiser = somebody_else or summary
+    unreviewed = _unreviewed_ids(summary, verdicts)
 
     def verdict_of(advertiser_id: str | None) -> Verdict | None:
-        given = said.get(advertiser_id or "")
-        return whose(Verdict(given.verdict) if given else None, is_proven=summary.own)
+        stored = verdicts.get(advertiser_id or "")
+        return whose(Verdict(stored.verdict) if stored else None, is_proven=summary.own)
 
     largest = None
-    if summary.advertiser_id and summary.advertiser_id != payer.advertiser_id:
-        key = summary.advertiser_id
-        largest = LargestPayer(key, summary.name, verdict_of(key))
+    if summary.advertiser_id and summary.advertiser_id != advertiser.advertiser_id:
+        largest_id = summary.advertiser_id
+        largest = LargestPayer(largest_id, summary.name, verdict_of(largest_id))
     return ListedDomain(
         DomainName(row.domain),
-        _standing(row, summary.active),
+        _domain_status(row, summary.active),
         checked_at=row.checked_at,
         attempted_at=row.attempted_at,
         is_running=row.is_running,
@@ -343,22 +354,22 @@ def _row(
         active=summary.active,
         running_ads=row.running_ads,
         ads=row.ads,
-        advertiser_id=payer.advertiser_id,
-        advertiser=payer.name,
+        advertiser_id=advertiser.advertiser_id,
+        advertiser=advertiser.name,
         payers=summary.payers,
-        verdict=verdict_of(payer.advertiser_id),
+        verdict=verdict_of(advertiser.advertiser_id),
         largest=largest,
-        active_of_other=other.active if other else None,
+        active_of_other=somebody_else.active if somebody_else else None,
         first_shown=summary.first_shown,
         last_shown=summary.last_shown,
         new=summary.new,
         unreviewed=len(unreviewed),
-        unreviewed_names=tuple(names.get(one) or one for one in unreviewed[:MAX_NAMES]),
+        unreviewed_names=tuple(names.get(key) or key for key in unreviewed[:MAX_NAMES]),
         unreviewed_ids=tuple(unreviewed[:MAX_NAMES]),
     )
 
 
-def _standing(row: Row[Any], active: int) -> Standing:
+def _domain_status(row: Row[Any], active: int) -> Standing:
     if row.has_failed:
         return Standing.FAILED
     if row.checked_at is None:

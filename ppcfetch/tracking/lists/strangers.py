@@ -1,4 +1,9 @@
-"""Who pays for ads to domains and is not known to be their owner or a partner."""
+"""Read a domain's third-party advertisers: those not known to be its owner or a partner.
+
+Review pages and notifications show them, so that a user can give a verdict: own account, partner or
+somebody else (see `ppcfetch.verdicts`). `viewer` is the ID of the user whose verdicts apply. An
+advertiser is active if one of its ads was shown in the 30 days before the domain's last check.
+"""
 
 from collections.abc import Iterable, Sequence
 from typing import Any
@@ -14,7 +19,7 @@ from ppcfetch.tracking.lists.summary import ACTIVE_ADS, IS_ACTIVE, NEWEST_FIRST
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.store import MARKED_OTHER, Key, seen_verdicts
 
-_PAYERS = f"""
+_ADVERTISERS_SQL = f"""
 SELECT domain, advertiser_id, held.ads, first_shown, last_shown, advertisers.name,
     {other_domains_sql("held")} AS elsewhere,
     CASE WHEN :count_ads THEN {ACTIVE_ADS} ELSE 0 END AS active
@@ -25,17 +30,22 @@ WHERE {{chosen}} AND coalesce(checked_at, partly_read_at) IS NOT NULL
     AND (:with_quiet OR {IS_ACTIVE})
 ORDER BY {NEWEST_FIRST}, domain
 """
-_KEYS = "SELECT * FROM unnest(CAST(:domains AS text[]), CAST(:ids AS text[]))"
-_ACTIVE = text(_PAYERS.format(chosen="domain = ANY(CAST(:domains AS text[]))"))
-_CHOSEN = planned_once(_PAYERS.format(chosen=f"(domain, advertiser_id) IN ({_KEYS})"))
+_KEYS_SQL = "SELECT * FROM unnest(CAST(:domains AS text[]), CAST(:ids AS text[]))"
+_SELECT_BY_DOMAIN = text(_ADVERTISERS_SQL.format(chosen="domain = ANY(CAST(:domains AS text[]))"))
+_SELECT_BY_KEY = planned_once(
+    _ADVERTISERS_SQL.format(chosen=f"(domain, advertiser_id) IN ({_KEYS_SQL})")
+)
 
-_LISTED = "domain IN (SELECT domain FROM list_domains WHERE list_id = :list AND NOT is_rival)"
-_HAS_FLAGGED = text(f"""
+_IS_CLIENT_SQL = (
+    "domain IN (SELECT domain FROM list_domains WHERE list_id = :list AND NOT is_rival)"
+)
+# The column `namesakes` holds the active advertisers that were recognised as own accounts.
+_HAS_DISPUTED_ACCOUNT = text(f"""
 SELECT EXISTS (
     SELECT domain, marked.advertiser_id
     FROM ({MARKED_OTHER}) marked JOIN domain_summaries USING (domain)
-    WHERE {_LISTED} AND marked.advertiser_id = ANY(namesakes)
-    EXCEPT SELECT domain, advertiser_id FROM ({seen_verdicts(_LISTED)}) seen
+    WHERE {_IS_CLIENT_SQL} AND marked.advertiser_id = ANY(namesakes)
+    EXCEPT SELECT domain, advertiser_id FROM ({seen_verdicts(_IS_CLIENT_SQL)}) seen
 )
 """)
 
@@ -45,42 +55,50 @@ def read_strangers(
 ) -> Sequence[tuple[DomainName, Payer]]:
     """Return active advertisers that are somebody else's or not reviewed, the newest first."""
     active = _read_active(connection, domains, viewer)
-    return [(domain, one) for domain, one in active if one.verdict in {Verdict.OTHER, None}]
+    return [
+        (domain, advertiser)
+        for domain, advertiser in active
+        if advertiser.verdict in {Verdict.OTHER, None}
+    ]
 
 
 def read_unreviewed(
     connection: Connection, list_id: int, viewer: int, part: str = "", *, count_ads: bool = True
 ) -> Sequence[tuple[DomainName, Payer]]:
-    """Return the advertisers of a list's clients for review: first own accounts that others doubt.
+    """Return the advertisers to review for a list's clients, disputed own accounts first.
 
-    `part` is any of its domains, or part of the name of a client or an advertiser. Without
-    `count_ads`, active ads are given as 0; `read_chosen_payers` counts them for the rows to show.
+    `part` is a search text: either an exact domain of the list (even a rival), or part of a
+    client's or advertiser's name. Without `count_ads`, active ads are given as 0;
+    `read_chosen_payers` can then count them for just the rows that are shown.
     """
-    roles, wanted = read_roles(connection, list_id), part.casefold()
-    domains = roles.clients
-    named = [domain for domain in (*domains, *roles.rivals) if domain.name == wanted]
-    found = [
+    roles, query = read_roles(connection, list_id), part.casefold()
+    clients = roles.clients
+    exact = [domain for domain in (*clients, *roles.rivals) if domain.name == query]
+    to_review = [
         (domain, payer)
-        for domain, payer in _read_active(connection, named or domains, viewer, count_ads=count_ads)
+        for domain, payer in _read_active(connection, exact or clients, viewer, count_ads=count_ads)
         if payer.account.is_for_review
-        and (named or wanted in f"{domain.unicode} {payer.label}".casefold())
+        and (exact or query in f"{domain.unicode} {payer.label}".casefold())
     ]
-    return sorted(found, key=lambda one: one[1].verdict is None)
+    return sorted(to_review, key=lambda pair: pair[1].verdict is None)
 
 
 def read_chosen_payers(
     connection: Connection, keys: Sequence[Key], viewer: int, *, with_quiet: bool = False
 ) -> Sequence[tuple[DomainName, Payer]]:
-    """Return the active ones among some advertisers of domains, or all; the newest first."""
-    values = {"domains": [key[0] for key in keys], "ids": [key[1] for key in keys]}
+    """Return the advertisers for (domain, advertiser ID) keys, the newest first.
+
+    Inactive advertisers are included only if `with_quiet` is set.
+    """
+    params = {"domains": [key[0] for key in keys], "ids": [key[1] for key in keys]}
     options = {"count_ads": True, "with_quiet": with_quiet}
-    rows = connection.execute(_CHOSEN, {**values, **options}) if keys else ()
-    return _identify(connection, rows, viewer)
+    rows = connection.execute(_SELECT_BY_KEY, {**params, **options}) if keys else ()
+    return _build_advertisers(connection, rows, viewer)
 
 
 def has_flagged(connection: Connection, list_id: int, viewer: int) -> bool:
-    """Return whether another user's mark brings an own account in a list up for review."""
-    return bool(connection.scalar(_HAS_FLAGGED, {"list": list_id, "viewer": viewer}))
+    """Return whether a client's own account needs review because another user disputes it."""
+    return bool(connection.scalar(_HAS_DISPUTED_ACCOUNT, {"list": list_id, "viewer": viewer}))
 
 
 def _read_active(
@@ -88,15 +106,15 @@ def _read_active(
 ) -> Sequence[tuple[DomainName, Payer]]:
     names = [domain.name for domain in domains if not domain.advertiser_id]
     rows = connection.execute(
-        _ACTIVE, {"domains": names, "count_ads": count_ads, "with_quiet": False}
+        _SELECT_BY_DOMAIN, {"domains": names, "count_ads": count_ads, "with_quiet": False}
     )
-    return _identify(connection, rows, viewer)
+    return _build_advertisers(connection, rows, viewer)
 
 
-def _identify(
+def _build_advertisers(
     connection: Connection, rows: Iterable[Row[Any]], viewer: int
 ) -> Sequence[tuple[DomainName, Payer]]:
-    payers = [
+    advertisers = [
         (
             DomainName(row.domain),
             Payer(
@@ -111,4 +129,4 @@ def _identify(
         )
         for row in rows
     ]
-    return identify(connection, payers, viewer)
+    return identify(connection, advertisers, viewer)

@@ -1,7 +1,9 @@
-"""What a list shows of a domain, as of its last complete check.
+"""Compute and cache the numbers that a domain list shows for each domain.
 
-The end of each check stores it, because finding it out takes too long for thousands of domains at
-once. A check that stops halfway outdates it; then readers find it out until a sweep has stored it.
+A summary is as of the domain's last complete check (a fetch of its ads); active ads are those shown
+in the 30 days before. Each check stores the summary as it ends, because computing thousands at once
+is too slow. A check that stops halfway makes the stored summary stale. Queries then compute it on
+demand, until a worker's periodic call of `store_missing` replaces it.
 """
 
 from collections.abc import Collection, Sequence
@@ -21,14 +23,14 @@ from ppcfetch.verdicts.store import Key
 IS_ACTIVE = f"""
 coalesce({archive_day_sql("held.last_shown")} > {ACTIVE_AFTER}, false)
 """
-"""Whether a row of `domain_advertisers` has ads that were active at the domain's last check."""
+"""Whether an advertiser has active ads. `held` must be its row of `domain_advertisers`."""
 
 ACTIVE_ADS = f"""(
     SELECT CAST(coalesce(sum(ended), 0) AS bigint) FROM ad_days
     WHERE ad_days.domain = held.domain AND ad_days.advertiser_id = held.advertiser_id
         AND day > {ACTIVE_AFTER}
 )"""
-"""How many it has."""
+"""The number of active ads of the advertiser `held`."""
 NEWEST_FIRST = "held.first_shown DESC NULLS LAST, held.advertiser_id"
 WITH_SUMMARY = """
 LEFT JOIN domain_summaries summary ON summary.domain = domains.domain
@@ -38,11 +40,13 @@ IS_MISSING = """
 """
 
 PER_ROUND = 200
-"""Summaries that one sweep stores."""
+"""One call of `store_missing` stores at most this many summaries."""
 LIKELY = 50
-"""The advertisers with the most ads, among which the one with the most active ads is looked for."""
+"""The advertiser with the most active ads is sought among only this many of the largest."""
 
-_SUMMARIES = text(f"""
+# One row per domain: its ad counts (`counted`), the IDs of its active advertisers and the dates of
+# its ads (`paid`), and the advertiser with the most active ads (`largest`).
+_COMPUTE_SUMMARIES = text(f"""
 SELECT asked.domain, domains.complete_fetch_id AS fetch_id, domains.attempted_at, counted.*, paid.*,
     largest.advertiser_id, advertisers.name
 FROM (
@@ -72,7 +76,7 @@ LEFT JOIN LATERAL (
 LEFT JOIN advertisers ON advertisers.advertiser_id = largest.advertiser_id
 """)
 
-_STORE = text("""
+_UPSERT_SUMMARY = text("""
 INSERT INTO domain_summaries (domain, fetch_id, active, payers, advertiser_id, own, first_shown,
     last_shown, attempted_at, new, namesakes, strangers, quiet)
 VALUES (:domain, :fetch_id, :active, :payers, :advertiser_id, :own, :first_shown,
@@ -85,7 +89,7 @@ ON CONFLICT (domain) DO UPDATE SET
     namesakes = excluded.namesakes, strangers = excluded.strangers, quiet = excluded.quiet
 """)
 
-_MISSING = text(f"""
+_SELECT_STALE_DOMAINS = text(f"""
 SELECT domains.domain FROM domains {WITH_SUMMARY}
 WHERE {IS_MISSING} AND domains.domain IN (
     SELECT domain FROM list_domains
@@ -97,71 +101,79 @@ LIMIT {PER_ROUND} FOR SHARE OF domains SKIP LOCKED
 
 @dataclass(frozen=True, slots=True)
 class Summary:
-    """What a list shows of a domain, as far as no person says something else."""
+    """A domain's numbers and advertisers, before any user's verdicts on advertisers are applied."""
 
     domain: str
     fetch_id: int | None
-    """The complete fetch that it is about."""
+    """The last complete check, or None if there is none."""
     active: int
     payers: int
-    """Advertisers with active ads."""
+    """The number of advertisers with active ads."""
     advertiser_id: str | None
-    """The one with the most active ads."""
+    """The advertiser with the most active ads."""
     name: str | None
     own: bool
-    """Whether the evidence shows that it is the own account."""
+    """Whether the stored ads prove that this advertiser is the domain's own account."""
     first_shown: datetime | None
     last_shown: datetime | None
     attempted_at: datetime | None = None
-    """End of the last check of any outcome."""
+    """When the last check ended, whatever its outcome."""
     new: int = 0
     namesakes: Sequence[str] = ()
-    """Active advertisers of which the evidence shows that."""
+    """The IDs of the active advertisers that are proven to be the domain's own accounts."""
     strangers: Sequence[str] = ()
-    """All other active advertisers, the newest first."""
+    """The IDs of all other active advertisers, the newest first."""
     quiet: int = 0
-    """Ads that went quiet in the days in which `new` ones began."""
+    """How many ads became inactive in the 7 days before the check, in which the `new` ads began."""
 
 
 def summarise(connection: Connection, domains: Sequence[str]) -> Sequence[Summary]:
-    """Return the summaries of these domains."""
-    rows = connection.execute(_SUMMARIES, {"domains": list(domains)}).all()
-    keys = {(row.domain, one) for row in rows for one in (*(row.payers or ()), row.advertiser_id)}
+    """Compute the summaries of domains, without reading or writing the cache."""
+    rows = connection.execute(_COMPUTE_SUMMARIES, {"domains": list(domains)}).all()
+    keys = {
+        (row.domain, advertiser)
+        for row in rows
+        for advertiser in (*(row.payers or ()), row.advertiser_id)
+    }
     records = read_records(connection, [key for key in keys if key[1]])
-    proven = {key for key, record in records.items() if record.proof}
-    return [_summary(row, proven) for row in rows]
+    own_accounts = {key for key, record in records.items() if record.proof}
+    return [_summary_from_row(row, own_accounts) for row in rows]
 
 
 def store_summaries(connection: Connection, domains: Sequence[str]) -> None:
     """Store the summaries of those domains that have a complete check."""
     for summary in summarise(connection, domains):
         if summary.fetch_id is not None:
-            connection.execute(_STORE, asdict(summary))
+            connection.execute(_UPSERT_SUMMARY, asdict(summary))
 
 
 def store_missing(engine: Engine) -> int:
-    """Store some of the summaries that lists and inboxes need and do not have; return how many."""
+    """Store a batch of missing or stale summaries that lists and inboxes need; return how many."""
     with translated(), engine.begin() as connection:
-        if missing := connection.scalars(_MISSING).all():
+        if missing := connection.scalars(_SELECT_STALE_DOMAINS).all():
             store_summaries(connection, missing)
     return len(missing)
 
 
-def _summary(row: Row[Any], proven: Collection[Key]) -> Summary:
-    payers = row.payers or ()
+def _summary_from_row(row: Row[Any], own_accounts: Collection[Key]) -> Summary:
+    active_ids = row.payers or ()
     return Summary(
         domain=row.domain,
         fetch_id=row.fetch_id,
         active=row.active,
-        payers=len(payers),
+        payers=len(active_ids),
         advertiser_id=row.advertiser_id,
         name=row.name,
-        own=(row.domain, row.advertiser_id) in proven,
+        own=(row.domain, row.advertiser_id) in own_accounts,
         first_shown=row.first_shown,
         last_shown=row.last_shown,
         attempted_at=row.attempted_at,
         new=row.new,
-        namesakes=[one for one in payers if (row.domain, one) in proven],
-        strangers=[one for one in payers if (row.domain, one) not in proven],
+        namesakes=[
+            advertiser for advertiser in active_ids if (row.domain, advertiser) in own_accounts
+        ],
+        strangers=[
+            advertiser for advertiser in active_ids if (row.domain, advertiser) not in own_accounts
+        ],
         quiet=row.quiet,
     )

@@ -1,7 +1,9 @@
-"""One page of a list's table, and totals over all its rows.
+"""Read one page of a domain list's table, and the totals over all its rows, for the list's page.
 
-The database counts and sorts stored summaries, so that only the rows of the page are built. To
-compare names, or while a summary is missing, all rows are built. A test holds both ways equal.
+Normally the database counts and sorts the domains' cached summaries, and only the page's rows are
+built. For a text search, a sort by advertiser or verdict, or while a summary is missing, all rows
+are built and filtered in Python. A test keeps both paths equal. A check is one fetch of a domain's
+ads; `lists.rows` explains the fields of a row.
 """
 
 from collections.abc import Mapping, Sequence
@@ -26,11 +28,11 @@ from ppcfetch.tracking.news.rows.ranking import WARNS
 from ppcfetch.verdicts.store import seen_verdicts
 
 PAGE = 100
-"""Rows on a page."""
+"""The number of rows per page."""
 PACE_OF = timedelta(minutes=10)
-"""How far back the present pace is measured."""
+"""The checks that ended within this time are used to estimate how long the others will take."""
 
-_TABS = {
+_TAB_FILTERS = {
     Tab.ALL: "true",
     Tab.ACTIVE: "NOT has_failed AND active > 0",
     Tab.RUNNING: "NOT has_failed AND running_ads > 0",
@@ -42,7 +44,7 @@ _TABS = {
     Tab.FAILED: "has_failed",
     Tab.UNREAD: "NOT has_failed AND checked_at IS NULL",
 }
-_SORTS = {
+_SORT_COLUMNS = {
     Sort.DOMAIN: ["domain"],
     Sort.UNREVIEWED: ["unreviewed", "new", "active"],
     Sort.NEW: ["new"],
@@ -52,8 +54,14 @@ _SORTS = {
     Sort.SINCE: ["first_shown"],
     Sort.LAST: ["last_shown"],
 }
-_COUNTS = ", ".join(f"count(*) FILTER (WHERE {condition})" for condition in _TABS.values())
-_TABLE = f"""
+_TAB_COUNTS_SQL = ", ".join(
+    f"count(*) FILTER (WHERE {condition})" for condition in _TAB_FILTERS.values()
+)
+# Returns a single row: the fields of `Totals` in order, whether any summary is missing, and the
+# page's domains. `said` holds the advertisers that have a verdict for the viewer; `every` has one
+# row per domain. `namesakes` are a domain's proven own accounts, `strangers` its other active
+# advertisers.
+_TOTALS_AND_PAGE_SQL = f"""
 WITH said AS (
     SELECT domain, array_agg(advertiser_id) AS judged,
         array_agg(advertiser_id) FILTER (WHERE verdict = '{WARNS}') AS others
@@ -71,7 +79,7 @@ WITH said AS (
     LEFT JOIN said ON said.domain = listed.domain
     WHERE listed.list_id = :list
 )
-SELECT now() AS now, bool_or(is_missing) AS is_missing, ARRAY[{_COUNTS}] AS tabs,
+SELECT now() AS now, bool_or(is_missing) AS is_missing, ARRAY[{_TAB_COUNTS_SQL}] AS tabs,
     CAST(coalesce(sum(unreviewed), 0) AS bigint) AS unreviewed,
     count(*) FILTER (WHERE is_running) AS running,
     count(*) - count(checked_at) AS unread,
@@ -90,8 +98,8 @@ SELECT now() AS now, bool_or(is_missing) AS is_missing, ARRAY[{_COUNTS}] AS tabs
     ) AS domains
 FROM every
 """
-# For a long list the planner expects enough work to compile it, which takes far longer than it.
-_NO_JIT = text("SET LOCAL jit = off")
+# For a long list Postgres would JIT-compile the query, which takes far longer than running it.
+_DISABLE_JIT = text("SET LOCAL jit = off")
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,43 +109,45 @@ class Totals:
     now: datetime | None
     tabs: Mapping[Tab, int]
     unreviewed: int
-    """Advertisers, each counted for every domain that it advertises."""
+    """Unreviewed advertisers, each counted once for every client domain that it advertises."""
     running: int
+    """Domains that are being checked."""
     unread: int
+    """Domains without a complete check."""
     outdated: int
-    """To be checked, because they were never read or are too old."""
+    """Domains that are due for a check, because they have no complete one or it is too old."""
     oldest: datetime | None
-    """The earliest end of a last complete check."""
+    """When the least recently checked domain completed its last check."""
     ended: int
-    """Checks that have ended lately."""
+    """Checks that ended within `PACE_OF`, the earliest of them at `ended_since`."""
     ended_since: datetime | None
     uncounted: int = 0
-    """Checked domains that may have running ads, which a sweep has yet to count."""
+    """Checked domains that may have running ads, which a worker has yet to count."""
     partly_read: int = 0
     """The `unread` domains of which some ads are stored."""
 
 
 @dataclass(frozen=True, slots=True)
 class Table:
-    """A page of rows."""
+    """One page of a list's rows, with the totals of the whole list."""
 
     rows: Sequence[ListedDomain]
     count: int
-    """Chosen rows on all pages."""
+    """The number of rows that match the filter, on all pages."""
     totals: Totals
 
 
 def read_table(
     connection: Connection, choice: RowChoice, viewer: int, window: timedelta, *, count: int = PAGE
 ) -> Table:
-    """Return the chosen page; `window` is the age at which a domain is outdated."""
-    connection.execute(_NO_JIT)
+    """Return a page of `count` rows. `window` is the age at which a domain's check is outdated."""
+    connection.execute(_DISABLE_JIT)
     start = (choice.page - 1) * count
-    if choice.sort in _SORTS and not choice.text:
+    if choice.sort in _SORT_COLUMNS and not choice.text:
         direction = "DESC" if choice.is_descending else "ASC"
-        order = "".join(f"{key} {direction} NULLS LAST, " for key in _SORTS[choice.sort])
-        found = connection.execute(
-            text(_TABLE.format(tab=_TABS[choice.tab], order=order)),
+        order = "".join(f"{key} {direction} NULLS LAST, " for key in _SORT_COLUMNS[choice.sort])
+        result = connection.execute(
+            text(_TOTALS_AND_PAGE_SQL.format(tab=_TAB_FILTERS[choice.tab], order=order)),
             {
                 "list": choice.list_id,
                 "viewer": viewer,
@@ -147,29 +157,29 @@ def read_table(
                 "count": count,
             },
         ).one()
-        now, is_missing, counts, *numbers, domains = found
+        now, is_missing, tab_counts, *other_totals, domains = result
         if not is_missing:
-            totals = Totals(now, dict(zip(_TABS, counts, strict=True)), *numbers)
+            totals = Totals(now, dict(zip(_TAB_FILTERS, tab_counts, strict=True)), *other_totals)
             rows = read_some_rows(connection, choice.list_id, viewer, domains) if domains else ()
-            return Table(_completed(connection, rows), totals.tabs[choice.tab], totals)
-    every = read_list_rows(connection, choice.list_id, viewer)
-    rows = choose(connection, every.rows, choice)
-    page = _completed(connection, rows[start : start + count])
-    return Table(page, len(rows), totals_of(every, window))
+            return Table(_with_details(connection, rows), totals.tabs[choice.tab], totals)
+    full_list = read_list_rows(connection, choice.list_id, viewer)
+    rows = choose(connection, full_list.rows, choice)
+    page = _with_details(connection, rows[start : start + count])
+    return Table(page, len(rows), totals_of(full_list, window))
 
 
-def _completed(connection: Connection, rows: Sequence[ListedDomain]) -> Sequence[ListedDomain]:
+def _with_details(connection: Connection, rows: Sequence[ListedDomain]) -> Sequence[ListedDomain]:
     return with_twins(connection, with_countries(connection, rows))
 
 
 def totals_of(found: ListRows, window: timedelta = timedelta.max) -> Totals:
-    """Return the totals of rows that are all at hand."""
+    """Compute a list's totals in Python from all its rows. `window` is as in `read_table`."""
     now, rows = found.now, found.rows
 
     def age(then: datetime) -> timedelta:
         return (now or then) - then
 
-    ended = [
+    recent_ends = [
         row.attempted_at for row in rows if row.attempted_at and age(row.attempted_at) <= PACE_OF
     ]
     return Totals(
@@ -185,8 +195,8 @@ def totals_of(found: ListRows, window: timedelta = timedelta.max) -> Totals:
             for row in rows
         ),
         oldest=min((row.checked_at for row in rows if row.checked_at), default=None),
-        ended=len(ended),
-        ended_since=min(ended, default=None),
+        ended=len(recent_ends),
+        ended_since=min(recent_ends, default=None),
         uncounted=sum(row.running_ads is None and bool(row.active) for row in rows),
         partly_read=sum(row.is_partly_read for row in rows),
     )

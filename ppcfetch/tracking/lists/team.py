@@ -1,7 +1,8 @@
-"""Lists that are open to the team, and what ends when one closes or somebody leaves the team.
+"""Transfer team lists and revoke access, when a user leaves the team or a list is closed to it.
 
-Only a member can open a list to the team, so that nobody outside it can choose which verdicts count
-for somebody. Disabling an account detaches its alerts, which no longer search.
+The team is all colleagues and operators; they can edit every domain list with `for_team`. Only a
+member can set that flag, so that no outsider can choose whose verdicts on advertisers apply to a
+user. For the brand alerts of a disabled account, see `attached_alerts.detach_alerts_of`.
 """
 
 from sqlalchemy import Connection, text
@@ -14,14 +15,16 @@ _IS_MEMBER = text(f"SELECT {is_in_team(':user')}")
 # The row is locked so that nobody leaves the team while opening a list to it.
 _LOCK_MEMBER = text("SELECT operator OR colleague FROM users WHERE id = :user FOR SHARE")
 
-_HEIR = text("""
+_SELECT_NEW_OWNER = text("""
 SELECT id FROM users WHERE id <> :user AND (operator OR colleague) AND disabled_at IS NULL
 ORDER BY id LIMIT 1 FOR SHARE
 """)
 
-_TEAM_LISTS = text("SELECT id FROM lists WHERE for_team ORDER BY id FOR NO KEY UPDATE")
+_LOCK_TEAM_LISTS = text("SELECT id FROM lists WHERE for_team ORDER BY id FOR NO KEY UPDATE")
 
-_HAND_OVER = text("""
+# Gives a user's team lists, and the team's watches on them, to `:heir`. A name that the heir
+# already uses gets a random suffix.
+_TRANSFER_LISTS = text("""
 WITH kept_watches AS (
     INSERT INTO list_watches (user_id, list_id, created_at)
     SELECT :heir, list_id, list_watches.created_at
@@ -37,11 +40,12 @@ END
 WHERE user_id = :user AND for_team
 """)
 
-_CLOSE_OWN = text("UPDATE lists SET for_team = false WHERE user_id = :user AND for_team")
+_CLOSE_LISTS = text("UPDATE lists SET for_team = false WHERE user_id = :user AND for_team")
 
-# All of it ends for good: coming back into the team, or opening the list again, revives nothing.
-# Reports can quote notes and findings, so they end even if the list is shared with everybody.
-_END_ACCESS = text(f"""
+# Deletes what `:users` have set up on those `:lists` that they can no longer edit. This is
+# permanent: rejoining the team or reopening the list restores nothing. Reports can quote private
+# notes and brand findings, so they are deleted even if the list is still shared with everybody.
+_REVOKE_ACCESS = text(f"""
 WITH lost AS (
     SELECT users.id AS user_id, lists.id AS list_id,
         lists.id IN (SELECT id FROM ({visible_to("users.id")}) seen) AS is_visible
@@ -64,27 +68,29 @@ DELETE FROM list_alerts USING brand_alerts
 WHERE brand_alerts.id = alert_id AND (user_id, list_id) IN (SELECT user_id, list_id FROM lost)
 """)
 
-_MEMBERS = text("SELECT id FROM users WHERE operator OR colleague")
+_SELECT_MEMBERS = text("SELECT id FROM users WHERE operator OR colleague")
 
 
 def is_member(connection: Connection, user_id: int, *, lock: bool = False) -> bool:
-    """Return whether a person is in the team; with `lock` they stay there until the commit."""
+    """Return whether a user is in the team. With `lock`, that cannot change until the commit."""
     return bool(connection.scalar(_LOCK_MEMBER if lock else _IS_MEMBER, {"user": user_id}))
 
 
 def hand_over_team_lists(connection: Connection, user_id: int) -> None:
-    """Give a person's team lists to the team's oldest account. Without one, they are closed."""
-    heir = connection.scalar(_HEIR, {"user": user_id})
-    connection.execute(_CLOSE_OWN if heir is None else _HAND_OVER, {"user": user_id, "heir": heir})
+    """Give a user's team lists to the oldest other enabled member; without one, close them."""
+    heir = connection.scalar(_SELECT_NEW_OWNER, {"user": user_id})
+    connection.execute(
+        _CLOSE_LISTS if heir is None else _TRANSFER_LISTS, {"user": user_id, "heir": heir}
+    )
 
 
 def end_access_of(connection: Connection, user_id: int) -> None:
-    """End the links, subscriptions and watches on team lists of somebody who has left the team."""
-    lists = connection.scalars(_TEAM_LISTS).all()
-    connection.execute(_END_ACCESS, {"users": [user_id], "lists": lists})
+    """Delete a former member's links, subscriptions and watches on team lists."""
+    list_ids = connection.scalars(_LOCK_TEAM_LISTS).all()
+    connection.execute(_REVOKE_ACCESS, {"users": [user_id], "lists": list_ids})
 
 
 def end_access_to(connection: Connection, list_id: int) -> None:
-    """End the team's links, subscriptions and watches on a list that was closed to it."""
-    members = connection.scalars(_MEMBERS).all()
-    connection.execute(_END_ACCESS, {"users": members, "lists": [list_id]})
+    """Delete the team's links, subscriptions and watches on a list that was closed to it."""
+    member_ids = connection.scalars(_SELECT_MEMBERS).all()
+    connection.execute(_REVOKE_ACCESS, {"users": member_ids, "lists": [list_id]})

@@ -1,4 +1,8 @@
-"""Why a domain has no chart and what helps, as far as that is the same for every viewer."""
+"""Explain why a domain has no chart of its running ads, and what the user can do about it.
+
+A chart needs a complete check (a fetch of all the domain's ads). These explanations are the same
+for every viewer; `web.rendering.uncharted` adds the ones that depend on the viewer.
+"""
 
 from collections.abc import Collection, Mapping
 from typing import Any
@@ -13,7 +17,7 @@ from ppcfetch.fetching.refresh.postgres.list_end import read_cut_lists
 from ppcfetch.fetching.refresh.postgres.spending import PAYER_LIMITS
 from ppcfetch.words import _
 
-_LATEST_CHECKS = text("""
+_SELECT_LATEST_CHECKS = text("""
 SELECT asked.domain, checked_at, latest.state, latest.needs_consent,
     (SELECT wait_reason FROM jobs WHERE id = latest.job_id AND due_at > now()) AS wait_reason
 FROM unnest(CAST(:domains AS text[])) AS asked (domain)
@@ -28,16 +32,16 @@ LEFT JOIN LATERAL (
 def read_missing_chart_reasons(
     connection: Connection, domains: Collection[DomainName]
 ) -> Mapping[str, str]:
-    """Return an explanation for each of some domains that have no chart, by name."""
+    """Return an explanation by domain name. Pass only domains that have no chart."""
     names = list(map(str, domains))
-    cut_lists = read_cut_lists(connection, names)
-    rows = connection.execute(_LATEST_CHECKS, {"domains": names})
-    return {row.domain: _explain(row, cut_lists.get(row.domain)) for row in rows}
+    truncated = read_cut_lists(connection, names)
+    rows = connection.execute(_SELECT_LATEST_CHECKS, {"domains": names})
+    return {row.domain: _explain(row, truncated.get(row.domain)) for row in rows}
 
 
-def _explain(check: Row[Any], cut_list: Listing | None) -> str:
-    if cut_list:
-        return describe_cut_list(cut_list)
+def _explain(check: Row[Any], truncated_listing: Listing | None) -> str:
+    if truncated_listing:
+        return describe_cut_list(truncated_listing)
     if check.checked_at:
         return _("Its check is complete. The chart follows once a worker has counted the ads.")
     if check.state is None:
