@@ -1,7 +1,8 @@
-"""Who advertises on a domain: the whole behaviour, without web framework or process.
+"""Find out who advertises a domain, using Google's public ad archive.
 
-Ads flow through `queue` and `archive`, `fetching`, `catalogue`, `tracking` and `reporting`. Start
-at `fetching`; docs/architecture.md names every folder.
+This package has all the logic; the site is in `web`, and the worker process in `workers`. Ads flow
+through `queue` and `archive`, `fetching`, `catalogue`, `tracking` and `reporting`. Start at
+`fetching`; docs/architecture.md describes every folder.
 """
 
 from ppcfetch import moved

@@ -1,6 +1,6 @@
-"""The archive's calendar: it counts days in Pacific time, while instants stay in UTC.
+"""Date helpers for Google's ad archive, which counts days in Pacific time. Instants stay in UTC.
 
-Use these for every day on which an ad was shown, and for every day that is compared with one.
+Use them for every day on which an ad was shown, and for every day that is compared with such a day.
 """
 
 from datetime import UTC, date, datetime, time, timedelta
@@ -11,16 +11,16 @@ ACTIVE = timedelta(days=30)
 RECENT = timedelta(days=7)
 """An ad is new if it was first shown within this many days."""
 LAG = timedelta(days=3)
-"""The archive may list a running ad as last shown this long ago."""
+"""The archive's reporting lag: an ad that still runs may be listed as last shown this long ago."""
 LATE = timedelta(days=30)
-"""The archive may list an ad this long after its first showing. It is new even then."""
+"""An ad may appear in the archive this long after its first showing, and still count as new."""
 PACIFIC = ZoneInfo("America/Los_Angeles")
 RECORDS_BEGIN = datetime(2021, 10, 25, 7, tzinfo=UTC)
 """The archive gives exactly this as the first showing of ads that are older than its records."""
 
 
 def archive_day(instant: datetime) -> date:
-    """Return the archive's day of an instant."""
+    """Return the date of an instant in Pacific time."""
     return instant.astimezone(PACIFIC).date()
 
 
@@ -35,14 +35,15 @@ def archive_today() -> date:
 
 
 def today_in(zone: ZoneInfo) -> date:
-    """Return a reader's own date, which may be a day before or after the archive's."""
+    """Return a user's local date, which may be a day before or after the archive's."""
     return datetime.now(UTC).astimezone(zone).date()
 
 
 def first_new_day(found_on: date, compared_on: date) -> date:
-    """Return the earliest first day of an ad that is new to a check, given the previous check.
+    """Return the earliest first-shown day for which a newly found ad counts as new.
 
-    That is 30 days back, or after a long time without checks, the week before the previous one.
+    That is 30 days before `found_on`, the day of the check that found the ad. After a long time
+    without checks, it is the start of the week up to `compared_on`, the day of the previous check.
     """
     return min(found_on - LATE, compared_on - RECENT + timedelta(days=1))
 
@@ -58,5 +59,5 @@ def start_of_sql(day: str) -> str:
 
 
 def end_of(day: date) -> datetime | None:
-    """Return the last instant of one of the archive's days in UTC, None for the end of time."""
+    """Return the last instant of one of the archive's days in UTC, or None for `date.max`."""
     return None if day == date.max else datetime.combine(day, time.max, PACIFIC).astimezone(UTC)

@@ -1,4 +1,8 @@
-"""All errors of ppcfetch, ordered by what the caller must do about them.
+"""The exception hierarchy, grouped by what the caller must do about each error.
+
+The archive is Google's ad archive, and a check is a job that downloads a domain's ads from it. It
+is read through an egress (a proxy or the direct connection), or through a provider such as SerpApi,
+which bills each search against a plan. A preview is the file with an ad's text and appearance.
 
 PpcFetchError
 ├── Retryable(retry_after)      → try again later, with growing delays
@@ -6,9 +10,9 @@ PpcFetchError
 │   │   └── ArchiveUnreached           no connection, so nothing was sent
 │   ├── MessageNotSent             a mail server or webhook that does not work now
 │   └── NotYet                     nothing is wrong with the job: wait without counting an attempt
-│       ├── NoPermit                   our rate limit: leave the thread, and wait in line
-│       ├── NeedsConsent               the ceiling is reached: the job ends, and can be continued
-│       ├── AllowanceUsed              the payer's allowance or share of the plan has nothing left
+│       ├── NoPermit                   our rate limit: free the thread, and queue for a permit
+│       ├── NeedsConsent               spending limit reached: the job ends; a user may continue it
+│       ├── AllowanceUsed              the paying user's allowance or share of the plan is used up
 │       ├── ProviderRefused            our account at a provider allows no search now; not a block
 │       │   ├── PlanUsedUp                 no searches are left until the plan renews
 │       │   ├── HourlyLimitReached         the plan's searches for this hour are used
@@ -17,24 +21,24 @@ PpcFetchError
 │       └── ArchiveBlocked             captcha, 403, HTML instead of JSON: pause this egress
 │           ├── PreviewForbidden           403 for a preview: perhaps for this one only
 │           └── ProxyFailed                the proxy refuses or cannot be reached: pause it as well
-├── Permanent                   → the job is dead
+├── Permanent                   → the job fails and is not retried
 │   ├── MessageRefused             a mail server or webhook that will never take this message
-│   ├── CeilingReached             a job that is no check has used all its searches
+│   ├── CeilingReached             a job other than a check has reached its spending limit
 │   ├── NotOffered                 the source lacks this feature
 │   ├── ArchiveRejected            400, or a refused cursor: our request is wrong
-│   └── ArchiveChanged             an answer that we do not understand; names the field
-│       └── ArchiveUnreadable          not even readable: dead when it happens again
-├── PreviewGone                 → note it at the ad, and continue with the next one
-│   └── DetailsFailed              perhaps only this time: note nothing
+│   └── ArchiveChanged             a response that we do not understand; names the field
+│       └── ArchiveUnreadable          cannot be decoded: permanent only if it happens again
+├── PreviewGone                 → record it on the ad, and continue with the next one
+│   └── DetailsFailed              perhaps temporary: record nothing
 ├── PreviewUnreadable           → the same, with the reason
 ├── Unavailable                 → change nothing; the site answers 503
 │   ├── DatabaseUnavailable
-│   │   ├── DatabaseFull               no room to write
-│   │   └── DatabaseUnfit              a right, table or column is missing
+│   │   ├── DatabaseFull               the disk is full
+│   │   └── DatabaseUnfit              a privilege, table or column is missing
 │   │       └── ReleaseOutdated            the schema needs a newer release than this one
-│   └── StreamUnavailable          while publishing: log it, a sweep will publish
+│   └── StreamUnavailable          while publishing: log it; maintenance publishes the job later
 ├── LeaseLost                   → stop quietly: another worker has the job
-├── NameLost                    → hand back all jobs and exit: another process has our name
+├── NameLost                    → requeue all jobs and exit: our consumer name was taken
 ├── InvalidDomain               → 400, with what was wrong
 ├── InvalidFilter               → 400, with what was wrong
 ├── NotAllowedNow               → 409 or 429, with the reason
@@ -52,27 +56,31 @@ from typing import ClassVar
 
 
 class WaitReason(StrEnum):
-    """Why a job waits, where a program acts on the reason. Stored in `jobs.wait_reason`."""
+    """The machine-readable reason why a job is waiting, stored in `jobs.wait_reason`."""
 
     SHARE = "share"
+    """The searches set aside for automatic checks are used up."""
     DAILY_ALLOWANCE = "daily_allowance"
     MONTHLY_ALLOWANCE = "monthly_allowance"
     EMPTY_PAGE = "empty_page"
     EMPTY_TOP = "empty_top"
+    """The first page was empty, although the domain is known to have ads."""
     DISK_FULL = "disk_full"
     RATE_LIMIT = "rate_limit"
     CURSOR_FAILS = "cursor_fails"
+    """An old page cursor keeps failing, so the first page is requested to rule out an outage."""
     TOP_ANSWERS = "top_answers"
+    """That request for the first page succeeded, so the old cursor gets one last try."""
     UNREADABLE = "unreadable"
 
     @classmethod
     def of(cls, stored: str | None) -> "WaitReason | None":
-        """Return the reason of a stored code; None also for the code of a newer release."""
+        """Parse a stored code; return None if it is empty or comes from a newer release."""
         return cls(stored) if stored and stored in tuple(cls) else None
 
 
 class PpcFetchError(Exception):
-    """Any error of ours. People may read its text."""
+    """Base class of the project's exceptions. The message may be shown to users."""
 
 
 class Retryable(PpcFetchError):
@@ -99,36 +107,36 @@ class NotYet(Retryable):
 
 
 class ArchiveUnavailable(Retryable):
-    """The archive did not answer, or not completely."""
+    """The archive sent no response, or an incomplete one."""
 
     lasts_hours = True
 
 
 class NeedsConsent(NotYet):
-    """A check has reached its ceiling. Its job ends, and another job may read the rest."""
+    """A check has reached its spending limit. Its job ends; a new job may continue the check."""
 
 
 class AllowanceUsed(NotYet):
-    """The person who pays for a job may use no more searches at the moment."""
+    """The user who is charged for a job has no searches left at the moment."""
 
 
 class NoPermit(NotYet):
-    """It is not the job's turn to send a request."""
+    """The job must wait for its turn under our rate limit before it sends a request."""
 
     def __init__(self, checkpoint: Mapping[str, object] | None = None) -> None:
-        """Store where the job continues, if that is not its last stored step."""
+        """Store the checkpoint to resume from, if it differs from the job's saved checkpoint."""
         super().__init__("it waits for its turn at the archive")
         self.checkpoint = checkpoint
 
 
 class MessageNotSent(Retryable):
-    """The message was probably not received, because the receiver's server has a problem."""
+    """An e-mail or webhook call was probably not received, because the server has a problem."""
 
     lasts_hours = True
 
 
 class ProviderRefused(NotYet):
-    """A provider allows our account no search now. This is neither a block nor "no ads"."""
+    """A provider currently refuses our searches. This is neither a block nor an empty result."""
 
 
 class PlanUsedUp(ProviderRefused):
@@ -148,7 +156,7 @@ class ArchiveUnreached(ArchiveUnavailable):
 
 
 class ArchiveThrottled(NotYet):
-    """The archive wants fewer requests."""
+    """Requests to the archive must slow down, for example after status 429."""
 
 
 class ArchiveBlocked(NotYet):
@@ -167,15 +175,15 @@ class Permanent(PpcFetchError):
     """Trying again does not help until somebody changes something."""
 
     is_doubtful: ClassVar[bool] = False
-    """Whether it may have been an accident: then only the second one in a row is permanent."""
+    """Whether the error may be transient. If so, only a second occurrence in a row is permanent."""
 
 
 class MessageRefused(Permanent):
-    """The receiver's server refuses this message for good."""
+    """The receiving server has permanently rejected an e-mail or webhook call."""
 
 
 class CeilingReached(Permanent):
-    """A job that nobody can be asked about has used the searches that it may."""
+    """A job has reached its spending limit, and unlike a check it cannot ask a user for more."""
 
 
 class NotOffered(Permanent):
@@ -183,15 +191,15 @@ class NotOffered(Permanent):
 
 
 class ControlHasNoAds(Permanent):
-    """The control domain has ads, but none in the only country, so "no ads" cannot be confirmed."""
+    """The control domain, used to verify empty results, has no ads in the configured country."""
 
 
 class ArchiveRejected(Permanent):
-    """The archive says that our request is wrong."""
+    """The archive has rejected our request as invalid."""
 
 
 class ArchiveChanged(Permanent):
-    """The archive answered in a way that we do not understand."""
+    """The archive's response has an unexpected format."""
 
     def __init__(self, message: str, *, field: str) -> None:
         """Store the message and the path of the first unexpected key, such as ``1[3].6.1``."""
@@ -200,9 +208,9 @@ class ArchiveChanged(Permanent):
 
 
 class ArchiveUnreadable(ArchiveChanged):
-    """The answer cannot be read because of its encoding, size or structure.
+    """The response cannot be read because of its encoding, size or structure.
 
-    It may have been damaged in transit, so a job asks once more before it gives up.
+    It may have been damaged in transit, so a job retries once before it gives up.
     """
 
     is_doubtful = True
@@ -213,11 +221,11 @@ class PreviewGone(PpcFetchError):
 
 
 class DetailsFailed(PreviewGone):
-    """A provider gives no details of an ad, and does not say that the archive has none."""
+    """A provider returned no details for an ad, without confirming that the archive has none."""
 
 
 class PreviewUnreadable(PpcFetchError):
-    """The preview of an ad is not as expected; the message says why, in words for people."""
+    """An ad's preview has an unexpected format; the message explains this to users."""
 
 
 class Unavailable(PpcFetchError):
@@ -229,7 +237,7 @@ class DatabaseUnavailable(Unavailable):
 
 
 class DatabaseUnfit(DatabaseUnavailable):
-    """PostgreSQL lacks a right, a table or a column that we need; the message says what helps."""
+    """A required privilege, table or column is missing; the message says how to fix that."""
 
 
 class ReleaseOutdated(DatabaseUnfit):
@@ -245,11 +253,11 @@ class StreamUnavailable(Unavailable):
 
 
 class LeaseLost(PpcFetchError):
-    """The job was leased again or cancelled, or we cannot prove any more that it is ours."""
+    """The job was leased again or cancelled, or this worker can no longer confirm its lease."""
 
 
 class NameLost(PpcFetchError):
-    """Another process owns this consumer name."""
+    """Another process has taken this worker's Redis consumer name."""
 
 
 class InvalidDomain(PpcFetchError):
@@ -261,7 +269,7 @@ class InvalidAdvertiser(InvalidDomain):
 
 
 class InvalidFilter(PpcFetchError, ValueError):
-    """A day, a period, a country or a platform that ads cannot be chosen by."""
+    """A day, period, country or platform is not valid as a filter for ads."""
 
 
 class NotAllowedNow(PpcFetchError):
@@ -277,9 +285,9 @@ class ConfigurationError(PpcFetchError):
 
 
 UNEXPECTED = "unexpected"
-"""The first word of a stored error that is not ours. Only operators may read such a text."""
+"""The prefix of the stored message of an unexpected exception. Only operators may see those."""
 
 
 def mark_internal(error: Exception) -> str:
-    """Return the text that is stored of an error that is not ours."""
+    """Format an unexpected exception for storage, with the prefix that hides it from users."""
     return f"{UNEXPECTED} {type(error).__name__}: {error}"

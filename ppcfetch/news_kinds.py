@@ -1,8 +1,11 @@
-"""The kinds of news, and one table of how each is ranked and told by every reader.
+"""The kinds of news about a domain's ads, and the table `NEWS` of how each is ranked and worded.
 
-To add a kind, name it in `Kind`, or in `MoveKind` if it is about a phrase, and give it a row in
-`NEWS`. Then store it where it is established: an event in `events.checks`, a move in the rules of
-`phrases`. It needs no migration. Pages, feeds, notifications, reports and the API follow the row.
+An event is something that happened to the ads, such as a launch. A move is a change to a phrase or
+offer in their text, such as a price cut. A check is one update of the ads from Google's ad archive.
+
+To add a kind, name it in `Kind` or `MoveKind` and give it a row in `NEWS`, which pages, feeds,
+notifications, reports and the API all use. Then store it where it is detected: an event in
+`tracking.events.checks`, a move in `tracking.phrases`. No migration is needed.
 """
 
 from collections.abc import Mapping
@@ -13,10 +16,11 @@ from ppcfetch.words import _
 
 
 class Kind(StrEnum):
-    """What happened."""
+    """The type of an event."""
 
+    # Names such as `ads`, `day` and `away_since` below are fields of the event.
     TRACKING_BEGAN = "tracking_began"
-    """The first complete check ended, with `ads` stored. What is earlier comes from their dates."""
+    """The first complete check ended with `ads` ads. Earlier events derive from the ads' dates."""
     ADVERTISER_ACTIVE = "advertiser_active"
     """An advertiser became active with `ads` ads. If it is back, it was last shown `away_since`."""
     ADVERTISER_QUIET = "advertiser_quiet"
@@ -26,12 +30,12 @@ class Kind(StrEnum):
     WORDING_NEW = "wording_new"
     """`ads` ads show a phrase or an offer that no earlier ad of the domain did.
 
-    For all kinds of wordings, `move` names the phrase and says what exactly happened. `read_ads` is
+    For all `WORDING_` kinds, `move` names the phrase and says what exactly happened. `read_ads` is
     set if only so many of the active ads were read, and `is_offer` if the phrase makes an offer.
     Events from before schema 0043 have no `move`, and are about the whole headline of their ads.
     """
     WORDING_CHANGED = "wording_changed"
-    """A phrase of `ads` ads has other terms or numbers than one of `old_creative_id` had.
+    """A phrase of `ads` ads differs in its terms or numbers from the ad `old_creative_id`.
 
     That ad has the same advertiser and may still run. `is_doubted` says that one of the two
     phrases was read from just one picture.
@@ -39,18 +43,18 @@ class Kind(StrEnum):
     WORDING_ENDED = "wording_ended"
     """On `day`, a phrase had not been seen for 7 days. It was last seen `away_since`."""
     TAKEN_DOWN = "taken_down"
-    """The archive no longer lists `ads` ads, and next to none are left.
+    """The archive no longer lists `ads` ads, and almost none remain.
 
-    The view `takedowns` has those that still last, and `removals` those whose ads are gone.
+    The view `takedowns` lists the ongoing takedowns, and `removals` those whose ads are gone.
     """
     ADS_BACK = "ads_back"
     """The archive lists `ads` ads again after the takedown of `away_since`."""
     ADS_MOVED = "ads_moved"
-    """The owner has started `ads` ads in another account after the takedown of `away_since`."""
+    """After the takedown of `away_since`, the company started `ads` ads in another account."""
     ADS_LAUNCHED = "ads_launched"
     """`ads` ads started from `day` on, and raised the number of running ads by half or more.
 
-    This and the next four kinds are acts: `act` has their numbers, and `advertiser_id` is the
+    For this and the next four kinds, the field `act` has the numbers, and `advertiser_id` is the
     account of the ads that are named as examples.
     """
     ADS_CUT_BACK = "ads_cut_back"
@@ -62,7 +66,7 @@ class Kind(StrEnum):
     FORMAT_NEW = "format_new"
     """`ads` ads started from `day` on, in a format that had not been used for months."""
     BRAND = "brand"
-    """A brand alert found something. This is personal, and so never stored among the events."""
+    """A brand alert had a finding. It is specific to one user, so it is not stored as an event."""
 
 
 class MoveKind(StrEnum):
@@ -70,7 +74,7 @@ class MoveKind(StrEnum):
 
     PRICE_CUT = "price_cut"
     LOWER_PRICE = "lower_price"
-    """Only earlier rules have stored this and `HIGHER_PRICE`, while the old price ran."""
+    """Legacy, like `HIGHER_PRICE`: the price changed while the old price was still shown."""
     PRICE_RISE = "price_rise"
     HIGHER_PRICE = "higher_price"
     PRICE_RESTORED = "price_restored"
@@ -80,7 +84,7 @@ class MoveKind(StrEnum):
     OFFER_CHANGED = "offer_changed"
     """The same words have another amount, but the ads do not prove a direction."""
     ALSO_ADVERTISED = "also_advertised"
-    """The same, while the old amount goes on being shown."""
+    """The same words have another amount, and the old amount is still shown too."""
     NEW_OFFER = "new_offer"
     NEW_AMOUNT = "new_amount"
     """An ad has a new amount, and no words show whether that is a price."""
@@ -90,13 +94,13 @@ class MoveKind(StrEnum):
     NEW_PHRASE = "new_phrase"
 
     SMALL_CHANGES = "small_changes"
-    """Never stored: many price changes of little reach, as one row."""
+    """Never stored: summarises many minor price changes in one news row."""
     EARLIER_PHRASES = "earlier_phrases"
-    """Never stored: the minor moves of phrases that no check has seen, as one row."""
+    """Never stored: summarises the minor moves of phrases that no check has seen in one row."""
     PERHAPS_CHANGED = "perhaps_changed"
     """One picture shows a number that may be a misreading of the old number."""
     OFFER_UNSEEN = "offer_unseen"
-    """The evidence for an end is weak: one picture, or one ad that now shows other phrases."""
+    """An offer may have ended, judging only by one picture or one ad that now has other phrases."""
     RARE_PHRASE = "rare_phrase"
     """A new phrase that may be misread, or may only have been missing from earlier previews."""
     VARIANT = "variant"
@@ -106,9 +110,10 @@ class MoveKind(StrEnum):
 
 
 class Weight(IntEnum):
-    """How much an event matters, the worst first."""
+    """The priority of a kind of news, most important first."""
 
     SOMEBODY_ELSE = auto()
+    """Ads by an advertiser who is neither the domain's owner nor a partner."""
     BRAND = auto()
     TAKEDOWN = auto()
     UNREVIEWED_ADVERTISER = auto()
@@ -125,7 +130,7 @@ class Weight(IntEnum):
 
 @dataclass(frozen=True, slots=True)
 class NewsKind:
-    """How one kind of news is ranked and told.
+    """How one kind of news is ranked and worded.
 
     In a sentence, `{who}` is the advertiser's brand, and `{what}` is linked: the quoted phrase of a
     move, an advertiser, or else a number of ads. `{old}` quotes the phrase before a change, and
@@ -136,19 +141,19 @@ class NewsKind:
     label: str
     sentence: str
     webhook_field: str
-    """The key that has it in a webhook's data about a domain; empty if it is never sent."""
+    """The key for this kind in a webhook's data about a domain; empty if it is never sent."""
     points: float = 0.1
     """Has no effect: `size` ranks the moves."""
     named: str = ""
     """Has no effect: no sentence names a product."""
     step: str = _("said {what}")
-    """Continues a sentence about an earlier move of the same offer."""
+    """The clause that continues a sentence about an earlier move of the same offer."""
     is_reported: bool = True
     """Whether a client report lists it. No report lists a minor move."""
     size: float = 0.02
-    """Stands in for an amount in `news.rows.reach`: 0.2 ranks like a cut of 20% in as many ads."""
+    """The size assumed for ranking if there is no amount: 0.2 ranks like a price cut of 20%."""
     past: str = ""
-    """Replaces a sentence in the present tense when a past period is told."""
+    """Replaces a present-tense `sentence` when a past period is described."""
 
 
 _NEW, _ENDED = "new_wordings", "ended_wordings"

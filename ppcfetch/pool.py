@@ -1,10 +1,10 @@
-"""The two pools of work."""
+"""The two worker pools, which keep background jobs from delaying those that users wait for."""
 
 from enum import StrEnum
 
 
 class Pool(StrEnum):
-    """INTERACTIVE is for jobs that a person waits for, BULK for schedules, imports and spills."""
+    """INTERACTIVE runs jobs that a user waits for; BULK runs scheduled, imported and long jobs."""
 
     INTERACTIVE = "interactive"
     BULK = "bulk"

@@ -1,10 +1,10 @@
-"""What people read: the catalogue of sentences, and how numbers, dates and durations are written.
+"""Translation (`_`, `plural`) and the formatting of numbers, dates, durations and external text.
 
-The site and the commands share it. `make words` writes a catalogue for a translator. Without that
-file, sentences appear as they stand in the source.
+The site and the commands share these helpers. `make words` writes a gettext catalogue for a
+translator; without that file, sentences appear as in the source.
 
-Only text for visitors is translatable. Diagnostics are written where they arise, so searching for
-one leads to its rule.
+Only text for visitors is translatable. Diagnostics are not, so that searching the source for one
+finds the code that produced it.
 """
 
 import re
@@ -26,7 +26,7 @@ from ppcfetch.days import RECORDS_BEGIN, archive_day
 CATALOGUE = Path(__file__).parent / "locale/en/LC_MESSAGES/messages.po"
 LOCALE = Locale("en", "GB")
 UNKNOWN = "–"
-_HIDDEN = (
+_INVISIBLE_RANGES = (
     (0x00, 0x1F),
     (0x7F, 0x9F),
     (0x200B, 0x200B),
@@ -38,20 +38,22 @@ _HIDDEN = (
     (0xFFF9, 0xFFFB),
     (0xE0000, 0xE007F),
 )
-"""Control characters. Joiners (U+200C, U+200D) stay, since scripts and emoji need them."""
+"""Code points to strip. Joiners (U+200C, U+200D) stay, since scripts and emoji need them."""
 
-_STRIP = dict.fromkeys(code for first, last in _HIDDEN for code in range(first, last + 1))
+_DELETE_INVISIBLE = dict.fromkeys(
+    code for first, last in _INVISIBLE_RANGES for code in range(first, last + 1)
+)
 MAX_NAME_LENGTH = 200
-_NUMBER = re.compile(
+_NUMBER_PATTERN = re.compile(
     r"[$£€¥₩₹]?\d+(?:[.,'’]\d+|\s\d{3}(?!\d)|[百千万萬億亿兆백천만억조]+\d*)*"
     r"(?:\s?%|\s?(?:(?:m|b|tr)ill?[ijoó]\w{1,6}|thousand|lakhs?|crores?|[bmt]n|mio|mrd|ml[dn])\b"
     r"|[a-z]{1,4}(?![a-z])|[km])?",
     re.IGNORECASE,
 )
-"""A number with its currency sign, and with a suffix or a word that changes its size."""
+"""Matches a number with its currency sign and magnitude, such as "$1,200", "5k" or "3 million"."""
 
 
-def _load(catalogue: Path) -> Translations:
+def _load_translations(catalogue: Path) -> Translations:
     if not catalogue.exists():
         return Translations()
     compiled = BytesIO()
@@ -61,17 +63,17 @@ def _load(catalogue: Path) -> Translations:
     return Translations(compiled)
 
 
-CATALOGUED = _load(CATALOGUE)
+CATALOGUED = _load_translations(CATALOGUE)
 _ = CATALOGUED.gettext
 
 
 def number(count: int | None) -> str:
     """Return a count with separators, such as 2,350."""
-    return UNKNOWN if count is None else _write_number(count)
+    return UNKNOWN if count is None else _format_number(count)
 
 
 def plural(count: int, one: str, many: str) -> str:
-    """Return the form that fits the count, with the count in place of `{}`."""
+    """Return the translated singular or plural form, with the count in place of `{}`."""
     return CATALOGUED.ngettext(one, many, count).format(number(count))
 
 
@@ -81,27 +83,27 @@ def duration(length: timedelta) -> str:
 
 
 def roughly(length: timedelta) -> str:
-    """Return an estimate: to five seconds below two minutes, then as `duration` does."""
+    """Format an estimated duration as `duration` does, after rounding it to five seconds."""
     return duration(timedelta(seconds=max(round(length.total_seconds() / 5), 1) * 5))
 
 
 def ago(then: datetime, now: datetime) -> str:
     """Return how long ago something was, in minutes or larger units."""
-    past = max(now - then, timedelta(seconds=1))
+    elapsed = max(now - then, timedelta(seconds=1))
     return format_timedelta(
-        -past, granularity="minute", threshold=1.75, add_direction=True, locale=LOCALE
+        -elapsed, granularity="minute", threshold=1.75, add_direction=True, locale=LOCALE
     )
 
 
 def day(when: date | None) -> str:
-    """Return the date, in UTC for a point in time, such as 12 Nov 2026."""
+    """Format a date, such as 12 Nov 2026. A datetime is first converted to UTC."""
     if when is None:
         return _("unknown")
-    return _write_date(when.astimezone(UTC).date() if isinstance(when, datetime) else when)
+    return _format_date(when.astimezone(UTC).date() if isinstance(when, datetime) else when)
 
 
 def day_in_words(when: date, today: date) -> str:
-    """Return a day for a sentence, such as 12 November. Another year than today's is named."""
+    """Format a day for a sentence, such as 12 November, with the year if it is not today's."""
     return str(format_date(when, "d MMMM" if when.year == today.year else "d MMMM y", LOCALE))
 
 
@@ -109,16 +111,16 @@ def days_in_words(first: date, last: date, today: date) -> str:
     """Return when something happened: on 4 May, on 4 and 5 May, or between 4 and 6 May."""
     if first == last:
         return _("on {}").format(day_in_words(first, today))
-    is_one_month = first.replace(day=1) == last.replace(day=1)
-    start = str(first.day) if is_one_month else day_in_words(first, last)
-    words = _("on {} and {}") if (last - first).days == 1 else _("between {} and {}")
-    return words.format(start, day_in_words(last, today))
+    is_same_month = first.replace(day=1) == last.replace(day=1)
+    start = str(first.day) if is_same_month else day_in_words(first, last)
+    template = _("on {} and {}") if (last - first).days == 1 else _("between {} and {}")
+    return template.format(start, day_in_words(last, today))
 
 
 def shown_day(when: datetime | None) -> str:
-    """Return the archive's day on which an ad was shown, such as 12 Nov 2026."""
-    written = day(when and archive_day(when))
-    return _("{} or earlier").format(written) if when == RECORDS_BEGIN else written
+    """Format the day on which an ad was shown, in the time zone of Google's ad archive."""
+    formatted = day(when and archive_day(when))
+    return _("{} or earlier").format(formatted) if when == RECORDS_BEGIN else formatted
 
 
 def moment(when: datetime) -> str:
@@ -133,42 +135,44 @@ def country(code: str) -> str:
 
 
 def plain(text: str | None, longest: int = MAX_NAME_LENGTH) -> str:
-    """Return external text without control characters and direction marks, cut if it is long."""
+    """Strip control characters and direction marks from external text, and truncate it."""
     text = unicodedata.normalize("NFC", text or "")
-    cleaned = (text if text.isprintable() else text.translate(_STRIP)).strip()
+    cleaned = (text if text.isprintable() else text.translate(_DELETE_INVISIBLE)).strip()
     return shorten(cleaned, longest)
 
 
 def shorten(text: str, longest: int) -> str:
-    """Return text of at most this length, with an ellipsis if cut. A number is whole or absent."""
+    """Truncate text to `longest` characters, with an ellipsis, without splitting a number."""
     if len(text) <= longest:
         return text
     end = longest - 1
-    reaching = next((found for found in _NUMBER.finditer(text) if found.end() > end), None)
-    if reaching and reaching.start() < end:
-        return text[: reaching.start()].rstrip() + "…"
+    cut_number = next(
+        (match for match in _NUMBER_PATTERN.finditer(text) if match.end() > end), None
+    )
+    if cut_number and cut_number.start() < end:
+        return text[: cut_number.start()].rstrip() + "…"
     return text[:end] + "…"
 
 
 def isolate(text: str) -> str:
-    """Return text that cannot reorder the rest of its line, also if it runs from right to left."""
-    is_mixed = any(unicodedata.bidirectional(letter) in {"R", "AL", "AN"} for letter in text)
-    return f"\N{FIRST STRONG ISOLATE}{text}\N{POP DIRECTIONAL ISOLATE}" if is_mixed else text
+    """Wrap right-to-left text in Unicode isolates, so that it cannot reorder surrounding text."""
+    has_rtl = any(unicodedata.bidirectional(char) in {"R", "AL", "AN"} for char in text)
+    return f"\N{FIRST STRONG ISOLATE}{text}\N{POP DIRECTIONAL ISOLATE}" if has_rtl else text
 
 
 def with_one_full_stop(sentence: str) -> str:
-    """Return a sentence that may end with a name such as "Pte. Ltd."."""
+    """Remove the doubled full stop from a sentence that ends with a name such as "Pte. Ltd."."""
     return sentence.removesuffix(".") if sentence.endswith("..") else sentence
 
 
-# Pages repeat many numbers and dates, and Babel would take a quarter of their time.
+# Cached, because web pages repeat many values and Babel would take a quarter of their time.
 
 
 @lru_cache(maxsize=10_000)
-def _write_number(count: int) -> str:
+def _format_number(count: int) -> str:
     return format_decimal(count, locale=LOCALE)
 
 
 @lru_cache(maxsize=10_000)
-def _write_date(day: date) -> str:
+def _format_date(day: date) -> str:
     return format_date(day, locale=LOCALE)

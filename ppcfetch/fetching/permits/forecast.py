@@ -1,4 +1,10 @@
-"""When a job gets its permits, if nobody else arrives: the rule, played forward."""
+"""Estimate when a job may send its rate-limited requests, for progress displays and operators.
+
+Every request to Google's ad archive needs a permit, and a `Claim` is a job's request for one. The
+forecast simulates the scheduling rule (see `rule`) on the permit queue, assuming that no new jobs
+arrive. Look-ups, which users wait for, go before background work. Users take turns, and so do each
+user's requesters, such as their lists and their schedule.
+"""
 
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
@@ -25,20 +31,20 @@ from ppcfetch.pool import Pool
 
 ADS_PER_PAGE = 100
 SLOW = 10.0
-"""Requests a second. Above this, threads and responses decide how long a job takes."""
+"""Above this many requests a second, threads and response times decide how long a job takes."""
 EFFORT = 3000
-"""How many comparisons of claims a forecast may cost; the rest is calculated."""
+"""The simulation stops after about this many comparisons, and a formula estimates the remainder."""
 MAX_COUNTED = 20_000
-"""Jobs of one requester."""
+"""At most this many waiting jobs are counted for each requester."""
 
-_LAST = 2**62
+_LAST_TURN = 2**62
 
-_UNDER_WAY = text("""
+_SELECT_ADMITTED_JOBS = text("""
 SELECT id FROM jobs
 WHERE state IN ('queued', 'running') AND admitted AND kind = 'walk' ORDER BY pool DESC, id LIMIT 32
 """)
 
-_SIZES = text("""
+_READ_SIZES = text("""
 SELECT job_id, fetches.kind = 'full' AS is_full, fetches.pages, jobs.checkpoint ? 'lap' AS rereads,
     coalesce(fetches.total_lower, domains.total_lower) AS lower,
     coalesce(fetches.total_upper, domains.total_upper) AS upper,
@@ -49,13 +55,14 @@ FROM fetches JOIN domains USING (domain) JOIN jobs ON jobs.id = job_id
 WHERE job_id = ANY(CAST(:ids AS bigint[]))
 """)
 
-_USUAL = text("""
+_SELECT_AVERAGE_PAGES = text("""
 SELECT coalesce(avg(least(pages, :most)), 2) FROM (
     SELECT kind, pages FROM jobs WHERE state = 'done' ORDER BY finished_at DESC LIMIT 200
 ) latest WHERE kind = 'walk'
 """)
 
-_FURTHER = text("""
+# One row per requester: how many of its due bulk jobs, other than :known, precede and follow :job.
+_COUNT_OTHER_JOBS = text("""
 SELECT name AS requester, count(*) FILTER (WHERE is_ahead) AS ahead,
     count(*) FILTER (WHERE NOT is_ahead) AS behind
 FROM unnest(CAST(:requesters AS text[])) AS asked (name)
@@ -68,23 +75,25 @@ CROSS JOIN LATERAL (
 GROUP BY name
 """)
 
-_EMAILS = text("SELECT CAST(id AS text), email FROM users WHERE id = ANY(CAST(:ids AS bigint[]))")
+_SELECT_EMAILS = text(
+    "SELECT CAST(id AS text), email FROM users WHERE id = ANY(CAST(:ids AS bigint[]))"
+)
 
 
 @dataclass(frozen=True, slots=True)
 class Forecast:
-    """What a job can expect from its place in line and the pace."""
+    """A job's expected waiting times, given its queue position and the current request rate."""
 
     ahead: int
-    """Requests before its next one."""
+    """The number of requests that go before the job's next request."""
     next: timedelta
-    """Until its next request."""
+    """The time until the job's next request."""
     end: timedelta
-    """Until its last one."""
+    """The time until the job's last request."""
     knows_size: bool
-    """Otherwise `end` assumes that it is as long as most."""
+    """If false, `end` assumes a job of average length."""
     requests: int = 0
-    """Of all jobs together, until its last one."""
+    """The number of requests, of all jobs, up to this job's last request."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,7 +110,7 @@ class Upcoming:
 
 @dataclass(slots=True)
 class _Work:
-    """A job, or several of one requester that are not looked at one by one."""
+    """The requests `left` for one job, or for a group of `jobs` with the same requester."""
 
     claims: Sequence[Claim]
     left: int
@@ -111,38 +120,41 @@ class _Work:
 
 
 def read_forecast(connection: Connection, job_id: int) -> Forecast | None:
-    """Return what an active job can expect; None if the rate limit does not decide that."""
+    """Return an active job's forecast; None if the rate limit is not what the job waits for."""
     plan = read_plan(connection)
     if plan is None or not (rate := plan.rates.get(Lane.SEARCHES)):
         return None
-    line = read_line(connection, plan, [job_id, *connection.scalars(_UNDER_WAY)])
-    if not any(claim.job == job_id for claim in line.claims):
+    queue = read_line(connection, plan, [job_id, *connection.scalars(_SELECT_ADMITTED_JOBS)])
+    if not any(claim.job == job_id for claim in queue.claims):
         return None
-    job = line.jobs[job_id]
+    job = queue.jobs[job_id]
     if (plan.is_billed or rate * len(plan.egresses) > SLOW) and not job.needs_permit:
         return None
     pace = read_pace(connection, pool=Pool(job.pool))
     if pace.outage:
         return None
-    work = _read_work(connection, line, plan, job)
-    each = 1 / (pace.per_second or rate)
-    # The bucket was empty at the last permit, or when the line began.
-    began = min(one.due_at.timestamp() for one in line.jobs.values())
-    passed = max(line.now - max(line.turns.last, began), 0)
-    # Background work continues only when the bucket has a burst for look-ups again.
-    is_drained = line.turns.used_reserve or any(map(_is_urgent, line.claims))
+    work = _all_work(connection, queue, plan, job)
+    interval = 1 / (pace.per_second or rate)
+    # The token bucket was empty at the last permit, or when the queue formed.
+    began = min(row.due_at.timestamp() for row in queue.jobs.values())
+    elapsed = max(queue.now - max(queue.turns.last, began), 0)
+    # Background work resumes only after the bucket has refilled its reserve for look-ups.
+    is_drained = queue.turns.used_reserve or any(map(_is_urgent, queue.claims))
     refill = round(plan.reserve * len(plan.egresses)) if is_drained else 0
 
-    def until(requests: int) -> tuple[int, timedelta]:
-        own = replace(work[job_id], left=requests)
-        permits, is_last = _Play({**work, job_id: own}, line, plan, each).until(job_id)
+    def simulate(requests: int) -> tuple[int, timedelta]:
+        """Return the permits granted, and the time taken, until the job has sent `requests`."""
+        target = replace(work[job_id], left=requests)
+        permits, is_last = _Simulation({**work, job_id: target}, queue, plan, interval).until(
+            job_id
+        )
         extra = refill if is_last else 0
-        credit = timedelta(seconds=min(passed, each * (1 + extra)))
+        credit = timedelta(seconds=min(elapsed, interval * (1 + extra)))
         return permits, max(pace.time_for(permits + extra) - credit, pace.wait)
 
-    permits, first = until(1)
-    requests, end = until(work[job_id].left)
-    return Forecast(permits - 1, first, end, work[job_id].is_known, requests)
+    permits, next_wait = simulate(1)
+    requests, end_wait = simulate(work[job_id].left)
+    return Forecast(permits - 1, next_wait, end_wait, work[job_id].is_known, requests)
 
 
 def read_upcoming(connection: Connection, count: int = 10) -> Sequence[Upcoming]:
@@ -150,62 +162,68 @@ def read_upcoming(connection: Connection, count: int = 10) -> Sequence[Upcoming]
     plan = read_plan(connection)
     if plan is None or not (rate := plan.rates.get(Lane.SEARCHES)):
         return []
-    line = read_line(connection, plan, connection.scalars(_UNDER_WAY).all())
-    if not any(job.needs_permit for job in line.jobs.values()):
+    queue = read_line(connection, plan, connection.scalars(_SELECT_ADMITTED_JOBS).all())
+    if not any(job.needs_permit for job in queue.jobs.values()):
         return []
-    play = _Play(_read_jobs(connection, line, plan)[0], line, plan, 1 / rate / len(plan.egresses))
-    served = [play.step() for _ in range(count) if play.work]
-    accounts = [int(claim.person) for claim, _ in served if claim.person != OPERATOR]
-    names = {row.id: row.email for row in connection.execute(_EMAILS, {"ids": accounts})}
+    simulation = _Simulation(
+        _front_work(connection, queue, plan)[0], queue, plan, 1 / rate / len(plan.egresses)
+    )
+    served = [simulation.step() for _ in range(count) if simulation.work]
+    user_ids = [int(claim.person) for claim, _ in served if claim.person != OPERATOR]
+    emails = {row.id: row.email for row in connection.execute(_SELECT_EMAILS, {"ids": user_ids})}
     return [
-        Upcoming(urgency, names.get(claim.person, claim.person), job.id, job.kind, job.subject)
+        Upcoming(urgency, emails.get(claim.person, claim.person), job.id, job.kind, job.subject)
         for claim, urgency in served
-        for job in [line.jobs[claim.job]]
+        for job in [queue.jobs[claim.job]]
     ]
 
 
-def _read_jobs(connection: Connection, line: Line, plan: Plan) -> tuple[dict[int, _Work], float]:
-    """Return the work of the line's jobs, and how many requests a check usually takes."""
-    fetches = {row.job_id: row for row in connection.execute(_SIZES, {"ids": list(line.jobs)})}
-    usual = float(connection.execute(_USUAL, {"most": plan.bulk_pages}).scalar_one())
+def _front_work(connection: Connection, queue: Line, plan: Plan) -> tuple[dict[int, _Work], float]:
+    """Return the work of the queue's jobs by job ID, and the average pages of recent checks."""
+    fetches = {
+        row.job_id: row for row in connection.execute(_READ_SIZES, {"ids": list(queue.jobs)})
+    }
+    average_pages = float(
+        connection.execute(_SELECT_AVERAGE_PAGES, {"most": plan.bulk_pages}).scalar_one()
+    )
     work: dict[int, _Work] = {}
-    for claim in line.claims:
+    for claim in queue.claims:
         if claim.job not in work:
-            fetch, pages = fetches.get(claim.job), line.jobs[claim.job].pages
-            size = _size_of(fetch) if fetch else pages + 1
-            left = max((size or round(usual)) - pages, 1)
-            if plan.is_billed:  # it stops at its ceiling
-                job = line.jobs[claim.job]
-                left = min(
-                    left, max((job.max_searches or plan.ordinary_searches) - job.searches, 1)
+            fetch, pages = fetches.get(claim.job), queue.jobs[claim.job].pages
+            size = _estimate_requests(fetch) if fetch else pages + 1
+            remaining = max((size or round(average_pages)) - pages, 1)
+            if plan.is_billed:  # The job stops at its spending limit.
+                job = queue.jobs[claim.job]
+                remaining = min(
+                    remaining, max((job.max_searches or plan.ordinary_searches) - job.searches, 1)
                 )
-            work[claim.job] = _Work((), left, pages, is_known=size is not None)
+            work[claim.job] = _Work((), remaining, pages, is_known=size is not None)
         work[claim.job].claims = [*work[claim.job].claims, claim]
-    return work, usual
+    return work, average_pages
 
 
-def _read_work(connection: Connection, line: Line, plan: Plan, job: Row[Any]) -> dict[int, _Work]:
-    """Return all that waits by job, with negative numbers for those further down the line."""
-    work, usual = _read_jobs(connection, line, plan)
-    values = {
-        "requesters": list({claim.requester for claim in line.claims if not _is_urgent(claim)}),
-        "known": list(line.jobs),
+def _all_work(connection: Connection, queue: Line, plan: Plan, job: Row[Any]) -> dict[int, _Work]:
+    """Return all waiting work by job ID. Groups of jobs further back get negative IDs."""
+    work, average = _front_work(connection, queue, plan)
+    parameters = {
+        "requesters": list({claim.requester for claim in queue.claims if not _is_urgent(claim)}),
+        "known": list(queue.jobs),
         "turn": job.turn,
         "job": job.id,
         "most": MAX_COUNTED,
     }
-    for row in connection.execute(_FURTHER, values):
-        first = job.turn if row.requester == job.requester else _LAST
-        for jobs, turn in ((row.ahead, first), (row.behind, _LAST)):
-            if jobs:
-                number, person = -len(work), person_of(row.requester)
-                claim = Claim(number, person, row.requester, Urgency.BACKGROUND, turn)
-                work[number] = _Work([claim], max(round(jobs * usual), 1), jobs=jobs)
+    for row in connection.execute(_COUNT_OTHER_JOBS, parameters):
+        ahead_turn = job.turn if row.requester == job.requester else _LAST_TURN
+        for job_count, turn in ((row.ahead, ahead_turn), (row.behind, _LAST_TURN)):
+            if job_count:
+                group_id, person = -len(work), person_of(row.requester)
+                claim = Claim(group_id, person, row.requester, Urgency.BACKGROUND, turn)
+                work[group_id] = _Work([claim], max(round(job_count * average), 1), jobs=job_count)
     return work
 
 
-def _size_of(fetch: Row[Any]) -> int | None:
-    """Return how many requests a fetch takes in all, None if that cannot be told."""
+def _estimate_requests(fetch: Row[Any]) -> int | None:
+    """Return the total number of requests that a check will take, or None if unknown."""
     pages: int = fetch.pages
     if fetch.rereads:
         return pages + 1
@@ -213,87 +231,103 @@ def _size_of(fetch: Row[Any]) -> int | None:
         return fetch.last_refresh if (fetch.last_refresh or 0) > pages else None
     if fetch.lower is None or fetch.upper is None:
         return None
-    listed: int = max(ceil((fetch.lower + fetch.upper) / 2 / ADS_PER_PAGE), pages + 1)
-    return listed + (listed > 1)  # it ends by reading the first page again
+    total_pages: int = max(ceil((fetch.lower + fetch.upper) / 2 / ADS_PER_PAGE), pages + 1)
+    return total_pages + (total_pages > 1)  # it ends by reading the first page again
 
 
-class _Play:
-    """The rule, applied to a copy of the line."""
+class _Simulation:
+    """Grants permits on a copy of the queue, one every `interval` seconds."""
 
-    def __init__(self, work: Mapping[int, _Work], line: Line, plan: Plan, each: float) -> None:
-        self.work = {number: replace(one) for number, one in work.items()}
-        self._turns = deepcopy(line.turns)
-        self._line, self._plan, self._each = line, plan, each
-        self._given = 0
+    def __init__(self, work: Mapping[int, _Work], queue: Line, plan: Plan, interval: float) -> None:
+        self.work = {job_id: replace(item) for job_id, item in work.items()}
+        self._turns = deepcopy(queue.turns)
+        self._queue, self._plan, self._interval = queue, plan, interval
+        self._granted = 0
 
     def step(self) -> tuple[Claim, Urgency]:
-        """Give out one permit; return to whom, and in which class."""
-        now = self._line.now + self._given * self._each
-        claim = self._turns.next([claim for one in self.work.values() for claim in one.claims], now)
-        urgency, one = self._turns.urgency_of(claim, now), self.work[claim.job]
+        """Grant one permit; return the request that got it, and that request's urgency."""
+        now = self._queue.now + self._granted * self._interval
+        claim = self._turns.next(
+            [claim for item in self.work.values() for claim in item.claims], now
+        )
+        urgency, item = self._turns.urgency_of(claim, now), self.work[claim.job]
         self._turns.note(claim, now)
-        self._given, one.left, one.pages = self._given + 1, one.left - 1, one.pages + 1
-        if not one.left:
+        self._granted, item.left, item.pages = self._granted + 1, item.left - 1, item.pages + 1
+        if not item.left:
             del self.work[claim.job]
         elif _is_urgent(claim) or claim.first_check_pages is not None:
-            one.claims = claims_of(self._line.jobs[claim.job], self._plan, one.pages)
+            item.claims = claims_of(self._queue.jobs[claim.job], self._plan, item.pages)
         return claim, urgency
 
     def until(self, job: int) -> tuple[int, bool]:
-        """Return how many permits pass until a job is done, and whether it outlasts all look-ups.
+        """Return the permits granted until a job is done, and whether it outlasts all look-ups.
 
-        The rule is played while people wait. Background work can last days, and is calculated.
+        Only look-ups are simulated. Background work can last days, so it is estimated by formula.
         """
         while job in self.work:
             urgent = sum(
-                min(one.left, self._plan.interactive_pages - one.pages)
-                for one in self.work.values()
-                if _is_urgent(one.claims[0])
+                min(item.left, self._plan.interactive_pages - item.pages)
+                for item in self.work.values()
+                if _is_urgent(item.claims[0])
             )
-            if urgent and self._given * len(self.work) < EFFORT:
+            if urgent and self._granted * len(self.work) < EFFORT:
                 self.step()
             elif _is_urgent(self.work[job].claims[0]):
-                return self._given + urgent + urgent // (BACKGROUND_EVERY - 1), False
+                return self._granted + urgent + urgent // (BACKGROUND_EVERY - 1), False
             else:
-                rest = _background(job, self.work, self._turns, self._plan)
-                return self._given + urgent + rest, True
-        return self._given, False
+                background = _count_background_permits(job, self.work, self._turns, self._plan)
+                return self._granted + urgent + background, True
+        return self._granted, False
 
 
-def _background(job: int, work: Mapping[int, _Work], turns: Turns, plan: Plan) -> int:
-    """Return how many permits background work gets until one of its jobs is done."""
-    own, [mine] = work[job], work[job].claims
-    rounds = ceil((own.pages % plan.bulk_pages + own.left) / plan.bulk_pages)
-    needed = own.left
-    giving_way = [other.claims[0] for other in work.values() if other.pages + other.left > 1]
-    passed = [claim.turn for claim in giving_way if own.left == 1 and mine.may_pass(claim)]
-    requesters: Counter[str] = Counter()
-    people: Counter[str] = Counter()
-    for one in work.values():
-        claim = one.claims[0]
-        if one is own or _is_urgent(claim):
+def _count_background_permits(job: int, work: Mapping[int, _Work], turns: Turns, plan: Plan) -> int:
+    """Return how many permits all background work uses until the given background job is done."""
+    target, [job_claim] = work[job], work[job].claims
+    # The jobs of one requester alternate in rounds of `bulk_pages` pages.
+    rounds = ceil((target.pages % plan.bulk_pages + target.left) / plan.bulk_pages)
+    needed = target.left
+    # A domain's first check lets some later first checks overtake it; see `Claim.may_pass`.
+    giving_way = [peer.claims[0] for peer in work.values() if peer.pages + peer.left > 1]
+    overtaken = [
+        claim.turn for claim in giving_way if target.left == 1 and job_claim.may_pass(claim)
+    ]
+    by_requester: Counter[str] = Counter()
+    by_user: Counter[str] = Counter()
+    for other in work.values():
+        claim = other.claims[0]
+        if other is target or _is_urgent(claim):
             continue
-        if claim.requester == mine.requester:
-            is_behind = (claim.turn, claim.job) > (mine.turn, mine.job)
-            share = (rounds - is_behind) * plan.bulk_pages * one.jobs - one.pages % plan.bulk_pages
-            if passed and claim.turn >= min(passed):
-                share = min(share, int(claim.first_check_pages == 0))
-            elif mine in giving_way and claim.may_pass(mine):
-                share = max(share, 1)
-            needed += min(one.left, max(share, 0))
-        elif claim.person == mine.person:
-            requesters[claim.requester] += one.left
+        if claim.requester == job_claim.requester:
+            is_behind = (claim.turn, claim.job) > (job_claim.turn, job_claim.job)
+            cap = (
+                rounds - is_behind
+            ) * plan.bulk_pages * other.jobs - other.pages % plan.bulk_pages
+            if overtaken and claim.turn >= min(overtaken):
+                cap = min(cap, int(claim.first_check_pages == 0))
+            elif job_claim in giving_way and claim.may_pass(job_claim):
+                cap = max(cap, 1)
+            needed += min(other.left, max(cap, 0))
+        elif claim.person == job_claim.person:
+            by_requester[claim.requester] += other.left
         else:
-            people[claim.person] += one.left
-    served = partial(turns.served_at, Urgency.BACKGROUND)
-    needed = _in_turns(needed, requesters, mine.requester, partial(served, mine.person))
-    return _in_turns(needed, people, mine.person, served)
+            by_user[claim.person] += other.left
+    served_at = partial(turns.served_at, Urgency.BACKGROUND)
+    needed = _round_robin_total(
+        needed, by_requester, job_claim.requester, partial(served_at, job_claim.person)
+    )
+    return _round_robin_total(needed, by_user, job_claim.person, served_at)
 
 
-def _in_turns(needed: int, others: Counter[str], own: str, served: Callable[[str], float]) -> int:
-    """Return how many permits pass until one of several who take turns has had enough."""
+def _round_robin_total(
+    needed: int, demands: Counter[str], member: str, served_at: Callable[[str], float]
+) -> int:
+    """Return the permits granted in a round robin until `member` has had `needed` of them.
+
+    `demands` gives the permits that each other member wants. The least recently served goes first.
+    """
     return needed + sum(
-        min(left, needed - (served(other) > served(own))) for other, left in others.items()
+        min(demand, needed - (served_at(other) > served_at(member)))
+        for other, demand in demands.items()
     )
 
 

@@ -1,9 +1,11 @@
-"""The gate that every search passes: a job gets its permit in its turn, or leaves its thread.
+"""Grant jobs their permits to call Google's ad archive, in the fair order that `rule` defines.
 
-Waiting in line counts neither as an attempt nor as running time. A job takes its permit at the
-moment of sending, so a late start never becomes a burst. A block keeps everybody's place, and the
-daily budget closes whole classes. Without Redis nobody can be called, so jobs wait in their
-threads.
+A worker calls `Gate.acquire` just before each search, so a late start never causes a burst. If it
+is not the job's turn, the job frees its thread and joins the permit queue, from which
+`Gate.call_next` wakes it. That wait counts neither as an attempt nor as running time.
+
+Jobs keep their positions while the archive blocks us, and the daily budget excludes whole priority
+classes. Without Redis no job can be woken, so jobs wait in their threads.
 """
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -27,65 +29,66 @@ from ppcfetch.queue.job import Job
 from ppcfetch.queue.ports import Publisher
 
 Acquire = Callable[[Pool], Permit | timedelta]
-"""That of the rate limiter, which also knows blocks and the daily budget."""
+"""The rate limiter's `acquire` method, which also applies blocks and the daily budget."""
 
 SOON = timedelta(seconds=0.1)
-"""A job that was called has taken its permit by then, as a rule."""
+"""A woken job has usually taken its permit within this time."""
 LONGEST_PAUSE = timedelta(seconds=5)
-"""Between two looks at a line, since a rest can be lifted and a pool can come back."""
+"""The queue is polled at least this often, since a cooldown can be lifted or a pool can resume."""
 AT_ONCE = 32
-"""The most jobs that are called at once. While as many permits are free, nobody has to wait."""
+"""The most jobs woken per poll. While this many permits are free, no job has to wait."""
 
 _VERIFICATION = Claim(0, OPERATOR, "verification", Urgency.BACKGROUND)
+"""The permit request for probes of the archive, which have no job (see `archive.verify`)."""
 
 
 class Gate:
-    """Applies the rule for one process; threads can share it."""
+    """Grants permits from the token buckets in Redis. The threads of a process can share it."""
 
     def __init__(self, database: Engine, buckets: RedisRateLimiter, plan: Plan) -> None:
         self._database = database
         self.buckets = buckets
-        self._plan = plan
+        self._limits = plan
 
     def acquire(self, job: Job, acquire: Acquire) -> Permit | timedelta:
-        """Return the job's permit, or how long to wait in its thread while a server fails.
+        """Return the job's permit, or how long to wait in its thread during a server outage.
 
-        Raises: NoPermit if it has to wait in line.
+        Raises: NoPermit if the job has to wait in the permit queue.
         """
         try:
             with translated():
-                # Only the line knows whose share of a provider's plan a search belongs to.
-                is_judged = self._plan.is_billed or anybody_waits(self._database)
-                if is_judged and (free := self.buckets.free()):
+                # Billed searches always use the queue, which applies the provider's quota.
+                uses_queue = self._limits.is_billed or anybody_waits(self._database)
+                if uses_queue and (free := self.buckets.free()):
                     if not free[Pool.INTERACTIVE].permits:
                         raise NoPermit
-                    return self._in_turn(self._read([job.id]), job.id, free, acquire)
+                    return self._acquire_in_turn(self._read_queue([job.id]), job.id, free, acquire)
         except DatabaseUnavailable:
             return WITHOUT_DATABASE
-        if self._plan.is_billed:
-            return WITHOUT_DATABASE  # Without Redis, nothing would keep to the hourly limit.
-        # Nobody waits, or nobody can be called because Redis is unavailable.
+        if self._limits.is_billed:
+            return WITHOUT_DATABASE  # Only Redis can enforce the provider's hourly limit.
+        # The queue is empty, or no job can be woken because Redis is unavailable.
         permit = acquire(job.pool)
         if isinstance(permit, Permit) or self.buckets.free() is None:
             return permit
         raise NoPermit
 
     def acquire_without_job(self, acquire: Acquire) -> Permit | timedelta:
-        """Return a permit for verification, in the operator's turn, or when to ask again."""
+        """Return a permit for a probe of the archive, in the operator's turn, or a retry delay."""
         if (free := self.buckets.free()) is None:
             return acquire(Pool.BULK)
         with translated():
-            line = self._read()
-        line = replace(line, claims=[*line.claims, _VERIFICATION])
+            queue = self._read_queue()
+        queue = replace(queue, claims=[*queue.claims, _VERIFICATION])
         try:
-            return self._in_turn(line, _VERIFICATION.job, free, acquire)
+            return self._acquire_in_turn(queue, _VERIFICATION.job, free, acquire)
         except NoPermit:
-            return max(free[next(line.order())[1]].wait, SOON)
+            return max(free[next(queue.order())[1]].wait, SOON)
 
     def call_next(self, publisher: Publisher) -> timedelta | None:
-        """Admit and publish the jobs whose permits are free; return when to look again.
+        """Wake the jobs for which permits are free, and return the delay until the next poll.
 
-        None means that nobody waits. Raises: DatabaseUnavailable, StreamUnavailable.
+        Return None if the queue is empty. Raises: DatabaseUnavailable, StreamUnavailable.
         """
         with translated():
             if not anybody_waits(self._database):
@@ -95,45 +98,49 @@ class Gate:
             if not free[Pool.INTERACTIVE].permits:
                 self.buckets.note_waiting(Pool)
                 return min(free[Pool.INTERACTIVE].wait, LONGEST_PAUSE)
-            line = self._read()
-        self.buckets.note_waiting({Pool(line.jobs[claim.job].pool) for claim in line.claims})
-        due = [claim.job for claim, _ in _served_now(line, free)]
-        if not due:
-            return min(free[Pool.BULK].wait, LONGEST_PAUSE) if line.claims else LONGEST_PAUSE
-        if uncalled := [job for job in due if not line.jobs[job].admitted]:
+            queue = self._read_queue()
+        self.buckets.note_waiting({Pool(queue.jobs[claim.job].pool) for claim in queue.claims})
+        due_jobs = [claim.job for claim, _ in _grantable_now(queue, free)]
+        if not due_jobs:
+            return min(free[Pool.BULK].wait, LONGEST_PAUSE) if queue.claims else LONGEST_PAUSE
+        if sleeping := [job for job in due_jobs if not queue.jobs[job].admitted]:
             with translated(), self._database.begin() as connection:
-                called = call(connection, uncalled)
-            publisher.publish(called)
+                woken = call(connection, sleeping)
+            publisher.publish(woken)
         return SOON
 
-    def _in_turn(
-        self, line: Line, job: int, free: Mapping[Pool, Free], acquire: Acquire
+    def _acquire_in_turn(
+        self, queue: Line, job: int, free: Mapping[Pool, Free], acquire: Acquire
     ) -> Permit | timedelta:
-        rivals = line
+        """Call `acquire` if the job is far enough ahead in the queue; else raise NoPermit."""
+        contenders = queue
         if free[Pool.BULK].permits >= AT_ONCE:
-            rivals = replace(line, claims=[claim for claim in line.claims if claim.job == job])
-        served = (one for one in _served_now(rivals, free) if one[0].job == job)
-        if (own := next(served, None)) is None:
+            contenders = replace(
+                queue, claims=[claim for claim in queue.claims if claim.job == job]
+            )
+        grants = (grant for grant in _grantable_now(contenders, free) if grant[0].job == job)
+        if (job_grant := next(grants, None)) is None:
             raise NoPermit
-        claim, bucket = own
+        claim, bucket = job_grant
         permit = acquire(bucket)
         if isinstance(permit, Permit):
             with suppress(DatabaseUnavailable), translated():
-                note_permit(self._database, line, claim)
-        elif (again := self.buckets.free()) and not again[bucket].permits:
-            raise NoPermit  # Otherwise Redis does not know why, and would call the job at once.
+                note_permit(self._database, queue, claim)
+        elif (free_now := self.buckets.free()) and not free_now[bucket].permits:
+            # Queue only if the bucket is empty. Otherwise the job would be woken again immediately.
+            raise NoPermit
         return permit
 
-    def _read(self, also: Sequence[int] = ()) -> Line:
+    def _read_queue(self, extra_job_ids: Sequence[int] = ()) -> Line:
         with self._database.connect() as connection:
-            return read_line(connection, self._plan, also)
+            return read_line(connection, self._limits, extra_job_ids)
 
 
-def _served_now(line: Line, free: Mapping[Pool, Free]) -> Iterator[tuple[Claim, Pool]]:
-    """Yield the beginning of the order, as far as permits are free."""
-    for ahead, (claim, bucket) in enumerate(islice(line.order(), AT_ONCE)):
+def _grantable_now(queue: Line, free: Mapping[Pool, Free]) -> Iterator[tuple[Claim, Pool]]:
+    """Yield the permit requests at the queue's front, with their buckets, while permits last."""
+    for ahead, (claim, bucket) in enumerate(islice(queue.order(), AT_ONCE)):
         if ahead >= free[bucket].permits:
             return
         yield claim, bucket
         if claim.urgency is Urgency.BACKGROUND and bucket is Pool.INTERACTIVE:
-            return  # Nobody passes its share, even if there are permits for both.
+            return  # No job may overtake background work's guaranteed turn, even with permits free.

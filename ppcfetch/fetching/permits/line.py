@@ -1,4 +1,9 @@
-"""The line: jobs that wait for a permit without a thread, as the database knows them."""
+"""Read and update the permit queue: the jobs that wait, without a thread, for the rate limit.
+
+A permit allows one call to Google's ad archive, and a `Claim` is a job's request for one. The queue
+consists of the rows of `jobs` with `needs_permit`, grouped by requester (such as `user:7` or
+`schedule:7`). `rule` defines their order; `gate` and `forecast` are the main callers.
+"""
 
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -17,26 +22,28 @@ from ppcfetch.infrastructure.database.driver import ask, lent
 from ppcfetch.pool import Pool
 
 PROMPT = timedelta(seconds=3)
-"""A called job that has not started by then is late, and is passed over."""
+"""A woken job that has not started within this time is late, and is skipped."""
 LATE_JOBS = 2
-"""A pool with as many is paused, busy or gone. One alone may only have lost its message."""
+"""A worker pool with this many late jobs is skipped as paused, busy or down. A single late job may
+only have lost its Redis message."""
 FIRST_JOBS = {Pool.INTERACTIVE: 100, Pool.BULK: 8}
-"""How many jobs of each requester are looked at."""
-_AUTOMATIC = frozenset({"suggestions", "countries", "profile"})
-"""How the requesters of bulk jobs begin that no person has asked for."""
+"""How many jobs of each requester are read from the front of the queue."""
+_AUTOMATIC_PREFIXES = frozenset({"suggestions", "countries", "profile"})
+"""The requester prefixes of bulk jobs that no user has requested."""
 
 # Ordered, so that the index is used however many rows the planner expects.
-_FIRST_WAITING = b"""
+_SELECT_FIRST_WAITING = b"""
 SELECT id FROM jobs WHERE needs_permit AND state IN ('queued', 'running')
 ORDER BY pool, requester, turn, id LIMIT 1
 """
 
-_TURNS = text("""
+_SELECT_TURNS = text("""
 SELECT clock_timestamp() AS now, (SELECT value FROM facts WHERE name = 'permits') AS turns
 """)
 
-# `requesters` skips through the index, so the cost does not grow with the length of a list.
-_JOBS = text("""
+# One row for each of the first waiting jobs of every requester, and for each active job in :also.
+# `requesters` is an index skip scan, so the cost does not grow with a requester's backlog.
+_SELECT_FRONT_JOBS = text("""
 WITH RECURSIVE requesters AS (
     (
         SELECT pool, requester FROM jobs WHERE needs_permit AND state IN ('queued', 'running')
@@ -72,7 +79,7 @@ SELECT id, kind, subject, pool, requester, turn, pages, state, admitted, needs_p
 FROM jobs WHERE id = ANY(ARRAY(SELECT id FROM chosen)) AND state IN ('queued', 'running')
 """)
 
-_CALL = text("""
+_WAKE_JOBS = text("""
 UPDATE jobs SET admitted = true, due_at = statement_timestamp()
 WHERE id = ANY(ARRAY(
     SELECT id FROM jobs
@@ -82,8 +89,8 @@ WHERE id = ANY(ARRAY(
 RETURNING id, pool
 """)
 
-# One statement, so that a frozen worker keeps no lock. Of two at once the later one counts.
-_NOTE_PERMIT = b"""
+# A single statement, so that a frozen worker holds no lock. Of concurrent writes, the last wins.
+_RECORD_PERMIT = b"""
 WITH served AS (
     UPDATE jobs SET needs_permit = false
     WHERE id = ANY(ARRAY(
@@ -98,64 +105,68 @@ ON CONFLICT (name) DO UPDATE SET value = excluded.value
 
 @dataclass(frozen=True, slots=True)
 class Line:
-    """The first jobs of each requester at one moment."""
+    """A snapshot of the front of the permit queue: the first jobs of each requester."""
 
     now: float
     turns: Turns
     claims: Sequence[Claim]
-    """Without those of a pool that starts nothing, or of a class without budget."""
+    """The eligible requests: excludes those of stalled pools, and those without daily budget."""
     jobs: Mapping[int, Row[Any]]
 
     def order(self) -> Iterator[tuple[Claim, Pool]]:
-        """Yield the jobs' next requests as `Turns.order` does."""
+        """Yield each job's next request with its token bucket, in the order of service."""
         return self.turns.order(self.claims, self.now)
 
 
 def anybody_waits(database: Engine) -> bool:
-    """Return whether there is a line at all; cheap enough for every request."""
+    """Return whether any job waits for a permit. This is cheap enough to run for every request."""
     with lent(database) as raw:
-        return ask(raw, _FIRST_WAITING, {}).fetchone() is not None
+        return ask(raw, _SELECT_FIRST_WAITING, {}).fetchone() is not None
 
 
 def read_line(connection: Connection, plan: Plan, also: Collection[int] = ()) -> Line:
-    """Return the line, with some more jobs that want a permit or soon will."""
-    now, stored = connection.execute(_TURNS).one()
+    """Read the permit queue, plus the jobs with IDs in `also`, which want a permit or soon will."""
+    now, turns_json = connection.execute(_SELECT_TURNS).one()
     limits = {pool.value: count for pool, count in FIRST_JOBS.items()}
-    rows = connection.execute(_JOBS, {**limits, "also": list(also)}).all()
+    rows = connection.execute(_SELECT_FRONT_JOBS, {**limits, "also": list(also)}).all()
     late = [row for row in rows if row.needs_permit and row.admitted and row.due_at < now - PROMPT]
     unstarted = Counter(row.pool for row in late if row.state == "queued")
-    passed_over = {pool for pool, count in unstarted.items() if count >= LATE_JOBS}
+    stalled_pools = {pool for pool, count in unstarted.items() if count >= LATE_JOBS}
     waiting = [
         row
         for row in rows
-        if row.id in also or not (row.pool in passed_over or row in late or row.due_at > now)
+        if row.id in also or not (row.pool in stalled_pools or row in late or row.due_at > now)
     ]
-    spent = requests_today(connection, now) if plan.per_day else 0
+    sent_today = requests_today(connection, now) if plan.per_day else 0
     if plan.is_billed and (quota := read_quota(connection)):
         waiting = [row for row in waiting if not quota.hold(is_automatic=is_automatic(row))]
     claims = [
         claim
         for row in waiting
         for claim in claims_of(row, plan)
-        if _has_budget(claim, Pool(row.pool), plan, spent)
+        if _has_budget(claim, Pool(row.pool), plan, sent_today)
     ]
     return Line(
         now.timestamp(),
-        msgspec.json.decode(stored, type=Turns) if stored else Turns(),
+        msgspec.json.decode(turns_json, type=Turns) if turns_json else Turns(),
         claims,
         {row.id: row for row in rows},
     )
 
 
 def claims_of(job: Row[Any], plan: Plan, pages: int | None = None) -> Sequence[Claim]:
-    """Return the claims of a job, now or once it has this many pages."""
+    """Return a job's permit requests, now or after it has read `pages` pages.
+
+    The job has one urgent request for each user who waits for it. If no user waits, or the job has
+    used up its priority pages, it has a single background request.
+    """
     pages = job.pages if pages is None else pages
-    waiting = {str(user): f"user:{user}" for user in job.followers}
+    waiters = {str(user): f"user:{user}" for user in job.followers}
     if job.pool == Pool.INTERACTIVE:
-        waiting[person_of(job.requester)] = job.requester
+        waiters[person_of(job.requester)] = job.requester
     urgency = Urgency.LOOK_UP if pages else Urgency.FIRST
-    if not waiting or pages >= plan.interactive_pages:
-        so_far = pages if job.begins_first_check and pages <= 1 else None
+    if not waiters or pages >= plan.interactive_pages:
+        first_check_pages = pages if job.begins_first_check and pages <= 1 else None
         return [
             Claim(
                 job.id,
@@ -163,39 +174,42 @@ def claims_of(job: Row[Any], plan: Plan, pages: int | None = None) -> Sequence[C
                 job.requester,
                 Urgency.BACKGROUND,
                 job.turn,
-                so_far,
+                first_check_pages,
             )
         ]
-    return [Claim(job.id, person, name, urgency, job.turn) for person, name in waiting.items()]
+    return [Claim(job.id, person, name, urgency, job.turn) for person, name in waiters.items()]
 
 
 def call(connection: Connection, job_ids: Collection[int]) -> Sequence[tuple[int, Pool]]:
-    """Admit jobs whose permits are free; return those that have to be published, in order."""
-    called = {row.id: Pool(row.pool) for row in connection.execute(_CALL, {"ids": list(job_ids)})}
-    return [(job, called[job]) for job in job_ids if job in called]
+    """Mark waiting jobs as ready; return the (job ID, pool) pairs to publish to Redis, in order."""
+    woken = {
+        row.id: Pool(row.pool) for row in connection.execute(_WAKE_JOBS, {"ids": list(job_ids)})
+    }
+    return [(job, woken[job]) for job in job_ids if job in woken]
 
 
 def note_permit(database: Engine, line: Line, claim: Claim) -> None:
-    """Store that a claim has had its turn."""
+    """Record that a request got its permit, and take its job out of the queue."""
     line.turns.note(claim, line.now)
     line.turns.forget_idle(line.claims)
     turns = msgspec.json.encode(line.turns).decode()
     with lent(database) as raw:
-        ask(raw, _NOTE_PERMIT, {"job": claim.job, "turns": turns})
+        ask(raw, _RECORD_PERMIT, {"job": claim.job, "turns": turns})
 
 
 def is_automatic(job: Row[Any]) -> bool:
-    """Return whether a job's searches come out of the automatic share of a provider's plan."""
+    """Return whether a job is charged to the part of a provider's quota for automatic work."""
     if job.reason:
         return job.reason == "schedule" and job.payer is None
-    return job.pool == Pool.BULK and job.requester.partition(":")[0] in _AUTOMATIC
+    return job.pool == Pool.BULK and job.requester.partition(":")[0] in _AUTOMATIC_PREFIXES
 
 
-def _has_budget(claim: Claim, pool: Pool, plan: Plan, spent: int) -> bool:
-    """Return whether to call a job. Pages and alarms know only why a whole pool waits.
+def _has_budget(claim: Claim, pool: Pool, limits: Plan, sent_today: int) -> bool:
+    """Return whether the daily request budget allows waking a job.
 
-    So background work in the interactive pool is called, and rests if the rate limiter refuses it.
+    The site and alarms can only explain why a whole pool waits. So background work in the
+    interactive pool is woken anyway, and is postponed if the rate limiter refuses it.
     """
     is_background = claim.urgency is Urgency.BACKGROUND
-    allowance = plan.allowance(Lane.SEARCHES, pool if is_background else Pool.INTERACTIVE)
-    return allowance is None or spent < allowance
+    allowance = limits.allowance(Lane.SEARCHES, pool if is_background else Pool.INTERACTIVE)
+    return allowance is None or sent_today < allowance

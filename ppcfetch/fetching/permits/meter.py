@@ -1,8 +1,12 @@
-"""The meter: the one place that lets a billed request be sent, and counts it.
+"""Authorise and count the requests ("searches") that a provider such as SerpApi bills.
 
-A provider's client calls `Meter.pay` just before each request of any job, whether that is a page, a
-retry, a control query or an ad's details. The request is counted before it is sent, so a crash or a
-time-out leaves nothing uncounted. Only a request that was certainly free is taken back.
+The provider's client calls `Meter.pay` before every request of a job, including retries. Counting
+comes first, so a crash or timeout leaves nothing uncounted; only a request that was certainly free
+is refunded.
+
+A request must fit the plan bought from the provider, the allowance of the user who is charged (the
+payer), and the job's ceiling. The ceiling is the most searches that the job may spend: at 10, a
+check of a domain with 30 pages of ads ends incomplete.
 """
 
 from collections.abc import Callable, Iterator
@@ -31,12 +35,12 @@ from ppcfetch.fetching.refresh.postgres.spending import PAYER_LIMITS, read_allow
 from ppcfetch.infrastructure.database.engine import translated
 from ppcfetch.queue.job import Job
 
-_RETRY = timedelta(hours=1)
-"""Allowances and shares grow again without notice. Looking costs no search."""
+_RETRY_DELAY = timedelta(hours=1)
+"""Nothing signals that a used-up allowance has refilled, so the job polls. That costs no search."""
 
-_PAYING: ContextVar[Job] = ContextVar("paying")
+_CHARGED_JOB: ContextVar[Job] = ContextVar("paying")
 
-_JOB = text("""
+_LOCK_JOB = text("""
 SELECT searches, max_searches, requester, pool, payer, reason, asked_by,
     coalesce(task ->> 'domain', task ->> 'advertiser') AS domain
 FROM jobs LEFT JOIN fetches ON fetches.job_id = jobs.id
@@ -44,14 +48,14 @@ WHERE jobs.id = :job AND fence = :fence AND jobs.state = 'running'
 FOR NO KEY UPDATE OF jobs
 """)
 
-_IS_ACTIVE = text("SELECT disabled_at IS NULL FROM users WHERE id = :user")
+_SELECT_USER_ENABLED = text("SELECT disabled_at IS NULL FROM users WHERE id = :user")
 
-# One payment at a time, so that two checks cannot both take a person's last search.
-_LOCK_PLAN = text("SELECT FROM quota FOR UPDATE")
+# Serialises payments, so that two jobs cannot both take a user's last search.
+_LOCK_QUOTA = text("SELECT FROM quota FOR UPDATE")
 
-_COUNT = text("UPDATE jobs SET searches = searches + :searches WHERE id = :job")
+_ADD_JOB_SEARCHES = text("UPDATE jobs SET searches = searches + :searches WHERE id = :job")
 
-_RECORD = text("""
+_INSERT_SPENDING = text("""
 INSERT INTO spending (sent_at, user_id, domain, purpose, searches)
 VALUES (
     clock_timestamp(), (SELECT id FROM users WHERE id = :user), :domain, :purpose, :searches
@@ -59,85 +63,87 @@ VALUES (
 RETURNING id
 """)
 
-_ERASE = text("DELETE FROM spending WHERE id = :id")
+_DELETE_SPENDING = text("DELETE FROM spending WHERE id = :id")
 
 
 class Meter:
     """Counts searches against the job, its payer and the plan; threads can share it."""
 
     def __init__(self, database: Engine, ordinary: int, per_day: int | None) -> None:
-        """Take the ceiling of a job that has no other, and each person's daily allowance."""
+        """`ordinary` is a job's default ceiling, and `per_day` each user's daily allowance."""
         self._database = database
-        self._ordinary = ordinary
-        self._per_day = per_day
+        self._default_ceiling = ordinary
+        self._daily_allowance = per_day
 
     def require(self, job: Job) -> None:
-        """Raise what `pay` would, so that a job does not wait for a permit that it cannot use."""
+        """Raise what `pay` would, before the job spends time waiting for the rate limit."""
         with translated(), self._database.begin() as connection:
-            self._judge(connection, job, 1)
+            self._authorise(connection, job, 1)
 
     @contextmanager
     def charging(self, job: Job) -> Iterator[None]:
-        """Charge a job with the requests that this thread sends meanwhile."""
-        token = _PAYING.set(job)
+        """Make `pay` charge this job for the requests that the thread sends inside the block."""
+        token = _CHARGED_JOB.set(job)
         try:
             yield
         finally:
-            _PAYING.reset(token)
+            _CHARGED_JOB.reset(token)
 
     def pay(self, searches: int) -> Callable[[], None]:
-        """Count a request that is about to be sent; return what takes that back.
+        """Count a request that is about to be sent; return a function that refunds it.
 
         Raises: NeedsConsent or CeilingReached at the job's ceiling; AllowanceUsed, PlanUsedUp,
         LeaseLost, DatabaseUnavailable.
         """
-        job = _PAYING.get()
+        job = _CHARGED_JOB.get()
         with translated(), self._database.begin() as connection:
-            entry = self._judge(connection, job, searches)
-            automatic = entry["purpose"] == "automatic"
+            spending = self._authorise(connection, job, searches)
+            automatic = spending["purpose"] == "automatic"
             if not count_searches(connection, searches, is_automatic=automatic):
                 raise PlanUsedUp("the plan has no searches left")
-            connection.execute(_COUNT, {"job": job.id, "searches": searches})
-            record = connection.execute(_RECORD, entry).scalar_one()
-        return partial(self._refund, job.id, record, searches, automatic=automatic)
+            connection.execute(_ADD_JOB_SEARCHES, {"job": job.id, "searches": searches})
+            spending_id = connection.execute(_INSERT_SPENDING, spending).scalar_one()
+        return partial(self._refund, job.id, spending_id, searches, automatic=automatic)
 
-    def _judge(self, connection: Connection, job: Job, searches: int) -> dict[str, Any]:
-        """Return the row of `spending` for a request, or raise why it may not be sent."""
-        row = connection.execute(_JOB, {"job": job.id, "fence": job.fence}).one_or_none()
+    def _authorise(self, connection: Connection, job: Job, searches: int) -> dict[str, Any]:
+        """Return the values of a request's `spending` row, or raise if a limit forbids it."""
+        row = connection.execute(_LOCK_JOB, {"job": job.id, "fence": job.fence}).one_or_none()
         if row is None:
             raise LeaseLost(f"job {job.id} has been leased again or cancelled")
-        purpose = "agreed" if row.searches + searches > self._ordinary else "ordinary"
+        # Searches beyond the default ceiling are "agreed": somebody has accepted their cost.
+        purpose = "agreed" if row.searches + searches > self._default_ceiling else "ordinary"
         purpose = "automatic" if is_automatic(row) else purpose
+        # Only a check's job has a `reason`. Commands and deleted users have no user ID.
         payer = row.payer or (str(row.asked_by) if row.reason else person_of(row.requester))
         user_id = int(payer) if payer.isdigit() else None
-        ceiling = max(row.max_searches or 0, self._ordinary)
-        if purpose == "agreed" and _has_left(connection, row, user_id):
+        ceiling = max(row.max_searches or 0, self._default_ceiling)
+        if purpose == "agreed" and _is_payer_gone(connection, row, user_id):
             ceiling = row.searches
         if row.searches + searches > ceiling:
-            used = f"it has used the {ceiling:,} searches that it may"
+            message = f"it has used the {ceiling:,} searches that it may"
             if job.kind == WALK:
-                raise NeedsConsent(f"{used}: the rest is read when somebody agrees to its price")
-            raise CeilingReached(f"{used}: an operator's retry allows as many again")
-        connection.execute(_LOCK_PLAN)
-        # While the whole plan allows nothing, the job keeps its place in the line for permits.
+                raise NeedsConsent(f"{message}: the rest is read when somebody agrees to its price")
+            raise CeilingReached(f"{message}: an operator's retry allows as many again")
+        connection.execute(_LOCK_QUOTA)
+        # If the whole plan is on hold, do not raise: the job keeps its place in the permit queue.
         if (quota := read_quota(connection)) and not quota.hold():
-            allowance = read_allowance(connection, quota, user_id, self._per_day)
+            allowance = read_allowance(connection, quota, user_id, self._daily_allowance)
             limit = allowance.limit_reached(purpose, searches)
             if purpose == "automatic" and not quota.automatic_left:
                 limit = WaitReason.SHARE
             if limit:
-                raise AllowanceUsed(PAYER_LIMITS[limit], retry_after=_RETRY, reason=limit)
+                raise AllowanceUsed(PAYER_LIMITS[limit], retry_after=_RETRY_DELAY, reason=limit)
         return {"user": user_id, "domain": row.domain, "purpose": purpose, "searches": searches}
 
-    def _refund(self, job_id: int, record: int, searches: int, *, automatic: bool) -> None:
+    def _refund(self, job_id: int, spending_id: int, searches: int, *, automatic: bool) -> None:
         with suppress(DatabaseUnavailable), translated(), self._database.begin() as connection:
-            connection.execute(_COUNT, {"job": job_id, "searches": -searches})
-            connection.execute(_ERASE, {"id": record})
+            connection.execute(_ADD_JOB_SEARCHES, {"job": job_id, "searches": -searches})
+            connection.execute(_DELETE_SPENDING, {"id": spending_id})
             count_searches(connection, -searches, is_automatic=automatic)
 
 
-def _has_left(connection: Connection, job: Row[Any], user_id: int | None) -> bool:
+def _is_payer_gone(connection: Connection, job: Row[Any], user_id: int | None) -> bool:
     """Return whether a job's payer is disabled or deleted, which ends their agreement."""
     if user_id is None:
         return job.reason == FetchReason.PERSON and job.payer is None
-    return not connection.scalar(_IS_ACTIVE, {"user": user_id})
+    return not connection.scalar(_SELECT_USER_ENABLED, {"user": user_id})

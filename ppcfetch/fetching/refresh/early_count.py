@@ -1,7 +1,8 @@
-"""The early count: how many ads a domain runs, as far as is known before its first complete check.
+"""The early count: a domain's running ads as far as known before its first complete check.
 
-The archive lists the most recently shown ads first, so a check has all running ads long before it
-ends. The early count is a single number with its day. No chart, comparison or news rests on it.
+A check downloads the domain's ads, most recently shown first, so it has all running ads long before
+it ends: 120 after two pages, say. The count is only displayed or used to estimate costs; no chart,
+comparison or news depends on it. `postgres.early_counts` stores it.
 """
 
 from dataclasses import dataclass
@@ -10,8 +11,8 @@ from datetime import date, datetime, timedelta
 from ppcfetch.days import LAG, start_of
 from ppcfetch.fetching.refresh.fetch import SAME_TOP
 
-_LONGEST_READING = 2 * SAME_TOP
-"""Allows for one wait at a provider's hourly limit. Later, unread ads have moved to the top."""
+_MAX_READING_TIME = 2 * SAME_TOP
+"""A slower check misses ads that move to the top. This allows one wait for an hourly limit."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,13 +28,13 @@ class EarlyCount:
 def has_read_all_running(day: date, reached: datetime | None, took: timedelta) -> bool:
     """Return whether a check has found every ad that was running on the day when it began.
 
-    `reached` is how far back the check has read in order. `took` is its time for the running ads.
+    `reached` is the oldest last-shown time read in order; `took` is how long the running ads took.
     """
-    return reached is not None and reached < start_of(day - LAG) and took <= _LONGEST_READING
+    return reached is not None and reached < start_of(day - LAG) and took <= _MAX_READING_TIME
 
 
 def choose_count(stored: EarlyCount | None, found: EarlyCount, pages: int) -> EarlyCount:
-    """Return the count to keep after a check of so many pages."""
+    """Choose between the `stored` count and the count `found` by a check of `pages` pages."""
     if stored is None or found.is_exact:
         return found
     if pages == 1 or (stored.is_exact and found.day == stored.day):

@@ -1,4 +1,7 @@
-"""Decide how a check has ended, from one record of what it and earlier checks have found."""
+"""Decide the final state of a check (one update of a domain's ads) once its job has ended.
+
+This is pure logic: `postgres.ends` gathers the facts into an `EndedCheck`, and stores the `Ending`.
+"""
 
 from dataclasses import dataclass, field
 from datetime import datetime
@@ -11,7 +14,7 @@ from ppcfetch.queue.job import JobState
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class EndedCheck:
-    """A check whose job has ended."""
+    """The facts about a check whose job has ended. The first fields are those of its `Fetch`."""
 
     id: int
     domain: str
@@ -27,14 +30,18 @@ class EndedCheck:
     """None if the job was deleted by hand."""
     error: str | None = None
     needs_consent: bool = False
+    """Whether the job stopped at its ceiling (its spending limit)."""
     is_read_all: bool = False
+    """Whether somebody chose *Read all*, or accepted the check's cost."""
 
-    # Its domain, which does not know of this end yet.
+    # Its domain, as stored before this ending.
     ads: int = 0
     checked_at: datetime | None = None
     partly_read_at: datetime | None = None
     walked_in: int | None = None
+    """The ID of the last full check whose result was accepted."""
     was_doubted: bool = False
+    """Whether the previous check suspected a takedown of the ads shown since `doubted_from`."""
     doubted_from: datetime | None = None
 
     # How it compares with earlier checks. That is looked up only if it `has_read_to_end`.
@@ -43,13 +50,13 @@ class EndedCheck:
 
     @property
     def at_ceiling(self) -> bool:
-        """Whether a rest is left to read, as also after a short check of a partly read domain."""
+        """Whether ads remain unread, which includes any short check of a partly read domain."""
         is_short = self.job_state is JobState.DONE and self.kind is FetchKind.REFRESH
         return self.needs_consent or (is_short and self.partly_read_at is not None)
 
     @property
     def has_read_to_end(self) -> bool:
-        """Whether the check has read as far as it had to, or as far as the list went."""
+        """Whether the check has read as far as it had to, or to the end of the listing."""
         return self.job_state is JobState.DONE and not self.at_ceiling
 
 
@@ -58,13 +65,13 @@ class Tells(Enum):
 
     NOTHING = auto()
     ARRIVALS = auto()
-    """What has come, such as new advertisers. An incomplete check cannot know what has gone."""
+    """Only additions, such as new advertisers. An incomplete check cannot know what has gone."""
     EVERYTHING = auto()
 
 
 @dataclass(frozen=True, slots=True)
 class Ending:
-    """How a check has ended, and what follows from that."""
+    """A check's final state and error, and the events that it may write (`tells`)."""
 
     state: FetchState
     error: str | None = None

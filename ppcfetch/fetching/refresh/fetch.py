@@ -1,4 +1,10 @@
-"""A fetch: one refresh of one domain, as a person sees it."""
+"""The data model of a check, which the code calls a fetch: one update of a domain's ads.
+
+The check's job pages through ("walks") the listing of Google's ad archive, which has the most
+recently shown ads first. A full check reads all pages. A short check (`FetchKind.REFRESH`) reads
+back to the high-water mark, the time before which all ads are already stored. Either may stop early
+at its ceiling, a spending limit, until a user agrees to continue.
+"""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
@@ -11,11 +17,11 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.queue.job import JobState
 
 WALK = "walk"
-"""The kind of the job that a fetch consists of."""
+"""The job kind that performs a check."""
 
 
 class FetchState(StrEnum):
-    """Where a fetch is. ACTIVE becomes one of the others exactly once, unless reopened."""
+    """The state of a check. ACTIVE changes to a final state exactly once, unless reopened."""
 
     ACTIVE = "active"
     DONE = "done"
@@ -25,14 +31,14 @@ class FetchState(StrEnum):
 
 
 class FetchKind(StrEnum):
-    """How far a fetch walks: to the end, or down to what the last complete one has seen."""
+    """How far a check reads: to the end of the listing, or back to the high-water mark."""
 
     FULL = "full"
     REFRESH = "refresh"
 
 
 class FetchReason(StrEnum):
-    """Why a fetch was requested; decides the pool of its job."""
+    """Why a check was requested, which decides the worker pool of its job."""
 
     PERSON = "person"
     COMMAND = "command"
@@ -41,25 +47,25 @@ class FetchReason(StrEnum):
 
     @classmethod
     def _missing_(cls, _value: object) -> "FetchReason":
-        """Treat a reason of a newer release as one that no visitor gave."""
+        """Treat an unknown reason, stored by a newer release, as a command."""
         return cls.COMMAND
 
 
 SAME_TOP = timedelta(hours=1)
-"""After a longer stop, many ads have moved to the top of the list, so a walk must look there."""
+"""After a longer interruption, many ads have moved to the listing's top, which must be reread."""
 _CLOCK_TOLERANCE = timedelta(minutes=5)
 
 
 @dataclass(frozen=True, slots=True)
 class WalkTask:
-    """What the job of a fetch has to read."""
+    """The payload of a check's job: which domain to read, and any page limit."""
 
     fetch_id: int
     domain: DomainName
     is_unconfirmed: bool = False
     """Whether it is the domain's first check, and nobody has chosen to read all of it."""
     max_pages: int | None = None
-    """Without a provider: how far the allowance of the person who chose to read all goes."""
+    """If requests are not billed: the page limit set by the allowance of whoever continued it."""
     is_newest_page: bool = False
     """Whether the check stops after its first page, as it would at its ceiling."""
 
@@ -71,7 +77,7 @@ class WalkTask:
         return cls(int(stored["fetch"]), domain, is_unconfirmed, max_pages, is_newest_page)
 
     def to_json(self) -> dict[str, Any]:
-        """Return it as the queue stores it."""
+        """Return the task as JSON for the job queue, omitting default values."""
         stored = {"fetch": self.fetch_id, "domain": self.domain.name}
         stored |= {"max_pages": self.max_pages} if self.max_pages else {}
         stored |= {"newest_page": True} if self.is_newest_page else {}
@@ -80,24 +86,24 @@ class WalkTask:
 
 @dataclass(frozen=True, slots=True)
 class WalkScope:
-    """How far back a fetch has to look."""
+    """The settings that decide how far back a check reads."""
 
     full: bool = False
-    """Read everything, whatever is stored."""
+    """Whether to force a full check."""
     full_every: timedelta = timedelta(days=30)
-    """How old the last full walk may be for a refresh to suffice."""
+    """A full check is due once the last one is this old."""
     overlap: timedelta = timedelta(days=1)
-    """How far a refresh reads beyond the mark."""
+    """How far a short check reads beyond the high-water mark."""
 
     @property
     def without_full_checks(self) -> "WalkScope":
-        """The same, but a refresh suffices wherever one is possible, also after a doubted check."""
+        """A copy that chooses a short check wherever possible, even after a suspected takedown."""
         return replace(self, full=False, full_every=timedelta.max)
 
 
 @dataclass(frozen=True, slots=True)
 class Fetch:
-    """One refresh of one domain."""
+    """One check of one domain: a row of `fetches`. `found`, `new` and `changed` count ads."""
 
     id: int
     domain: DomainName
@@ -113,37 +119,37 @@ class Fetch:
     new: int
     changed: int
     unseen: int | None
-    """Stored ads that it did not find; None until a full walk has ended."""
+    """The number of stored ads that the check did not find; None until a full check has ended."""
     warnings: int
     error: str | None
     kind: FetchKind = FetchKind.FULL
     until: datetime | None = None
-    """How far back a refresh reads; None for a full walk."""
+    """How far back a short check reads; None for a check requested as full."""
     in_order: bool = True
-    """False once a page broke the archive's order, which makes a refresh a full walk."""
+    """False once a page was not sorted by last-shown time, which turns a short check into full."""
     shrunk: bool = False
-    """Whether it found next to none of the many ads that it expected."""
+    """Whether the check found almost none of the ads that it expected; see `has_shrunk`."""
     job_id: int | None = None
     lost: int = 0
-    """Ads that are gone from the archive, if it confirmed that next to none are left."""
+    """The number of ads gone from the archive, if this check confirmed a takedown."""
     needs_consent: bool = False
-    """Whether it has ended as partial at its ceiling. The latest such fetch can be continued."""
+    """Whether the check stopped at its ceiling. If it is the domain's latest, it can continue."""
     broke_off: bool = False
-    """Whether its list ended far below the total. It is partial until that has lasted."""
+    """Whether the listing ended far below the archive's reported total; see `list_end`."""
 
     def is_requested_by(self, user_id: int | None) -> bool:
-        """Return whether a person has requested it. A scheduled one is only charged to them."""
+        """Return whether a user requested the check. A scheduled check is only charged to them."""
         is_charged = user_id is not None and self.asked_by == user_id
         return is_charged and self.reason is not FetchReason.SCHEDULE
 
     @property
     def is_refresh(self) -> bool:
-        """Whether it reads no further back than what the last complete fetch has seen."""
+        """Whether this is a short check."""
         return self.kind is FetchKind.REFRESH and self.until is not None
 
     @property
     def is_out_of_order(self) -> bool:
-        """Whether the list's order makes checks dearer. A list of one page costs the same."""
+        """Whether an unsorted listing makes checks cost more. With a single page, it does not."""
         return not self.in_order and (self.pages > 1 or self.state is not FetchState.DONE)
 
 
@@ -153,33 +159,34 @@ IS_OUT_OF_ORDER = "(NOT fetches.in_order AND (fetches.pages > 1 OR fetches.state
 
 @dataclass(frozen=True, slots=True)
 class Freshness:
-    """How old our data about a domain is, and whether its page may request a refresh when opened.
+    """The age of our data about a domain, which decides whether opening its page starts a check.
 
-    checked_at is the end of the last complete fetch, attempted_at that of the last fetch of any
-    outcome.
+    `checked_at` is the end of the last complete check, and `attempted_at` the end of the last check
+    with any outcome. In the methods, `window` is the maximum age of fresh data.
     """
 
     checked_at: datetime | None
     attempted_at: datetime | None
 
     def is_stale(self, now: datetime, window: timedelta) -> bool:
-        """Return whether the domain was not read to its end within the window."""
+        """Return whether no complete check has ended within `window`."""
         return not _is_recent(self.checked_at, now, window)
 
     def auto_refreshes(self, now: datetime, window: timedelta) -> bool:
-        """Return whether opening the page may request a fetch: stale, and not tried recently."""
+        """Return whether opening the page may start a check: stale, and not tried recently."""
         return self.is_stale(now, window) and not _is_recent(self.attempted_at, now, window)
 
 
-def _is_recent(at: datetime | None, now: datetime, window: timedelta) -> bool:
-    """Return whether a time lies within the window. One in the future is from a wrong clock."""
-    return at is not None and -_CLOCK_TOLERANCE <= now - at < window
+def _is_recent(when: datetime | None, now: datetime, max_age: timedelta) -> bool:
+    """Return whether a time is under `max_age` old. A future time is a clock error, not recent."""
+    return when is not None and -_CLOCK_TOLERANCE <= now - when < max_age
 
 
 IN_THE_FUTURE = f"> clock_timestamp() + interval '{_CLOCK_TOLERANCE.seconds} seconds'"
-"""SQL that follows a stored time: it was written by a clock that has been set back since."""
+"""SQL to append to a timestamp column: true if the clock has been set back since it was written."""
 
 
+# A takedown is suspected if fewer than 5% of at least 20 expected ads remain.
 MIN_TO_SHRINK = 20
 SHRUNK_TO = 0.05
 
@@ -192,9 +199,9 @@ def kind_of(
     full_every: timedelta,
     full: bool,
 ) -> FetchKind:
-    """Decide how far a new fetch walks.
+    """Decide whether a new check is full or short.
 
-    mark is None when no complete fetch is stored; full asks for a full walk in any case.
+    `mark` is the high-water mark, if any. `walked_at` is the end of the last full check.
     """
     if full or mark is None or walked_at is None or now - walked_at >= full_every:
         return FetchKind.FULL
@@ -202,27 +209,28 @@ def kind_of(
 
 
 def has_shrunk(found: int, before: int) -> bool:
-    """Return whether a full walk found next to nothing of what was there before.
+    """Return whether a check `found` almost none of the ads that the domain had `before`.
 
-    That may be a fault of the archive: nothing is concluded from it until the next check agrees.
+    That may be a fault of the archive, so nothing is concluded until the next check agrees.
     """
     return before >= MIN_TO_SHRINK and found < before * SHRUNK_TO
 
 
 @dataclass(frozen=True, slots=True)
 class Shrinkage:
-    """What to make of a check that may have found much less than it expected."""
+    """Whether a check suspects or confirms a takedown: the removal of almost all ads."""
 
     is_doubted: bool = False
-    """The next check reads everything, and expects the same ads."""
+    """Whether a loss awaits confirmation. The next check is then full, and expects the same ads."""
     shrunk: bool = False
     lost: int = 0
 
     @classmethod
     def of(cls, found: int, before: int, *, was_doubted: bool) -> "Shrinkage":
-        """Believe a loss when two checks in a row show it.
+        """Compare the ad counts, and confirm a loss only if the previous check suspected it too.
 
-        Neither was a silent block: an empty response only counts after a good control query.
+        A silent block cannot cause this: an empty response counts only after a query for a domain
+        known to have ads has succeeded.
         """
         shrunk = has_shrunk(found, before)
         if not shrunk and (found or not before):
@@ -231,7 +239,7 @@ class Shrinkage:
 
 
 def outcome_of(job: JobState, pages: int, *, at_ceiling: bool = False) -> FetchState:
-    """Return how a fetch ended whose job ended like this after that many pages."""
+    """Return a check's final state, given its job's final state and the number of pages stored."""
     if at_ceiling:
         return FetchState.PARTIAL
     if job is JobState.DEAD:

@@ -1,4 +1,8 @@
-"""Import a list: request each domain that is stale, many in one transaction."""
+"""Request checks (updates of a domain's ads) for a whole list of domains, in batches.
+
+Each batch is one transaction. A domain is skipped if it is fresh (checked recently) or active
+(being checked now).
+"""
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
@@ -12,27 +16,27 @@ from ppcfetch.queue.ports import Publisher
 
 BATCH = 500
 MAX_REFUSED = 1000
-"""Refused lines that are reported one by one; more are counted."""
+"""At most this many invalid lines are reported individually; further ones are only counted."""
 
 
 @dataclass(frozen=True, slots=True)
 class Report:
-    """What became of a list's lines."""
+    """The running totals of an import: how many input lines had each outcome."""
 
     lines: int = 0
-    """The last line that was processed."""
+    """The number of the last line that was processed."""
     asked: int = 0
-    """Fetches that were made, or would be in a dry run."""
+    """The number of checks that were created, or would be in a dry run."""
     duplicate: int = 0
     fresh: int = 0
     active: int = 0
     refusals: int = 0
     refused: tuple[Entry, ...] = ()
-    """The first MAX_REFUSED of the refusals."""
+    """The first `MAX_REFUSED` lines without a valid domain; `refusals` counts all such lines."""
 
     @property
     def valid(self) -> int:
-        """Lines with a domain, each domain counted as often as it is there."""
+        """The number of lines with a valid domain, including duplicates."""
         return self.asked + self.duplicate + self.fresh + self.active
 
 
@@ -46,22 +50,21 @@ def import_domains(
     keep: Callable[[Sequence[DomainName]], object] = lambda _domains: None,
     dry_run: bool = False,
 ) -> Report:
-    """Request every domain of a list that is neither fresh nor being fetched.
+    """Request a check, with the options in `wish`, of each domain that is not fresh or active.
 
-    `keep` is called with the domains of each batch before they are requested, `told` with the
-    report afterwards. After an interruption the same list can be imported again: what is active or
-    fresh by then is skipped.
+    `keep` is called with each batch's domains before they are requested. `told` is a progress
+    callback, which gets the totals after each batch. An interrupted import can safely be repeated.
     Raises: DatabaseUnavailable.
     """
     report, seen = Report(), set[str]()
-    source = iter(entries)
-    while batch := list(islice(source, BATCH)):
-        names = _new(batch, seen)
+    remaining = iter(entries)
+    while batch := list(islice(remaining, BATCH)):
+        domains = _take_unseen_domains(batch, seen)
         if not dry_run:
-            keep(names)
-        states = imports.look(names, wish) if dry_run else imports.ask(names, wish)
-        report = _added(report, batch, names, fresh=states.fresh, active=states.active)
-        publish_committed(publisher, states.jobs)
+            keep(domains)
+        result = imports.look(domains, wish) if dry_run else imports.ask(domains, wish)
+        report = _add_batch(report, batch, domains, fresh=result.fresh, active=result.active)
+        publish_committed(publisher, result.jobs)
         told(report)
     return report
 
@@ -73,7 +76,7 @@ def request_domains(
     imports: PostgresImports,
     publisher: Publisher,
 ) -> Report:
-    """Request those of the domains that are neither fresh nor being fetched."""
+    """Call `import_domains` for parsed domains, putting a list's clients before their rivals."""
     clients_first = sorted(domains, key=lambda domain: domain in wish.rivals)
     entries = (Entry(number, domain) for number, domain in enumerate(clients_first, 1))
     return import_domains(
@@ -81,24 +84,30 @@ def request_domains(
     )
 
 
-def _new(batch: Sequence[Entry], seen: set[str]) -> list[DomainName]:
-    names = []
+def _take_unseen_domains(batch: Sequence[Entry], seen: set[str]) -> list[DomainName]:
+    """Return the batch's valid domains that are not in `seen`, and add them to `seen`."""
+    domains = []
     for entry in batch:
         if entry.domain is not None and entry.domain.name not in seen:
             seen.add(entry.domain.name)
-            names.append(entry.domain)
-    return names
+            domains.append(entry.domain)
+    return domains
 
 
-def _added(
-    report: Report, batch: Sequence[Entry], names: Sequence[DomainName], *, fresh: int, active: int
+def _add_batch(
+    report: Report,
+    batch: Sequence[Entry],
+    domains: Sequence[DomainName],
+    *,
+    fresh: int,
+    active: int,
 ) -> Report:
-    refused = tuple(_refused(batch))
+    refused = tuple(_invalid_entries(batch))
     valid = len(batch) - len(refused)
     return Report(
         lines=batch[-1].line,
-        asked=report.asked + len(names) - fresh - active,
-        duplicate=report.duplicate + valid - len(names),
+        asked=report.asked + len(domains) - fresh - active,
+        duplicate=report.duplicate + valid - len(domains),
         fresh=report.fresh + fresh,
         active=report.active + active,
         refusals=report.refusals + len(refused),
@@ -106,5 +115,5 @@ def _added(
     )
 
 
-def _refused(batch: Iterable[Entry]) -> Iterator[Entry]:
+def _invalid_entries(batch: Iterable[Entry]) -> Iterator[Entry]:
     return (entry for entry in batch if entry.domain is None)

@@ -1,8 +1,9 @@
-"""Decide whether the archive's list of ads has ended, or has broken off.
+"""Decide whether the archive's listing of a domain's ads ended normally or broke off early.
 
-A list has broken off if it ends far below both its own total and the ads that the domain had. Such
-a check is incomplete. After 14 days without a complete check, the short list is believed, but it
-proves no takedown while the total stands. A break in the last quarter of a list goes unnoticed.
+A listing has broken off if it ends below three quarters of both its reported total and the ads that
+the domain had before. The check that read it is then incomplete. After 14 days of this, the short
+listing is accepted, but it proves no takedown (removal of ads) while the total stays high. A break
+in the last quarter goes unnoticed.
 """
 
 from dataclasses import dataclass
@@ -12,45 +13,46 @@ from enum import Enum, auto
 from ppcfetch.archive.ad import WHOLE_SHARE
 from ppcfetch.fetching.refresh.fetch import has_shrunk
 
-_BELIEVED_AFTER = timedelta(days=14)
+_ACCEPT_SHORT_AFTER = timedelta(days=14)
 
 
 class ListEnd(Enum):
-    """What to make of the place where a list has ended."""
+    """How a listing has ended."""
 
     ORDINARY = auto()
     BROKEN_OFF = auto()
     STAYS_SHORT = auto()
-    """The list has broken off for so long that its ads are counted."""
+    """The listing has been breaking off for so long that it is accepted as complete."""
 
 
 @dataclass(frozen=True, slots=True)
 class Listing:
-    """How many ads a list had, and the lower end of its total."""
+    """The number of ads in a listing, and the lower bound of the total that the archive reports."""
 
     ads: int
     total: int
 
     @property
     def is_cut(self) -> bool:
-        """Whether the list has ended far below its total."""
+        """Whether the listing has ended far below its total."""
         return self.ads < WHOLE_SHARE * self.total
 
 
 def is_below_total(found: int, total: int | None) -> bool:
-    """Return whether a list has ads, but far fewer than the lower end of its total."""
+    """Return whether a listing has ads, but far fewer than the lower bound of its total."""
     return found > 0 and Listing(found, total or 0).is_cut
 
 
 def judge_list_end(
     found: int, total: int | None, *, had: int, broken_for: timedelta, stayed_short: bool
 ) -> ListEnd:
-    """Judge a list of `found` ads by the lower end of its total, and the ads that the domain had.
+    """Classify a listing of `found` ads by its reported `total` and the ads the domain `had`.
 
-    `stayed_short` says that the last complete check has already believed a short list.
+    `broken_for` is how long the domain's listings have been breaking off. `stayed_short` means that
+    the last complete check already accepted a short listing.
     """
     if not is_below_total(found, total) or has_shrunk(total or 0, had):
         return ListEnd.ORDINARY
     if found >= WHOLE_SHARE * had:
         return ListEnd.STAYS_SHORT if stayed_short else ListEnd.ORDINARY
-    return ListEnd.STAYS_SHORT if broken_for >= _BELIEVED_AFTER else ListEnd.BROKEN_OFF
+    return ListEnd.STAYS_SHORT if broken_for >= _ACCEPT_SHORT_AFTER else ListEnd.BROKEN_OFF

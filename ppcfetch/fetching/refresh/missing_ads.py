@@ -1,11 +1,13 @@
-"""When the ads that a check misses are a takedown.
+"""Detect a takedown: almost all running ads of a domain, say 40 of 40, leave the archive early.
 
-A check expects the ads that the archive has listed since the last full walk, unless they may have
-aged out. A short check can only miss the running ones. If next to none of them are left, the
-check is doubted and the next one reads everything. That one confirms a takedown if next to none of
-all expected ads are left, or of the 20 or more running ones that raised the doubt. If it does not
-fit into a watcher's share, a short check looks for the same running ads: it can lift the doubt,
-but not confirm it.
+A check (one update of the domain's ads) expects the ads listed since the last full check, unless
+they may have aged out. A short check reads only recent pages, so it expects only the running ads.
+
+1. If almost no expected ads remain, the check is "doubted", and the next check is full.
+2. The full check confirms the takedown if almost none remain of all expected ads, or of the 20 or
+   more running ads that raised the doubt.
+3. If a watcher cannot afford the full check, a short check looks for the same running ads. It can
+   clear the doubt, but cannot confirm it.
 """
 
 from dataclasses import dataclass
@@ -21,22 +23,22 @@ RUNNING_FOR = timedelta(hours=72)
 
 @dataclass(frozen=True, slots=True)
 class Tally:
-    """What a check has found of some ads that it expected."""
+    """The counts of the ads that a check expected, missed and found."""
 
     expected: int = 0
     missing: int = 0
     left: int = 0
-    """Ads that it found, old or new, of the advertisers that it expected. Not a stranger's."""
+    """The ads found, old or new, that belong to the advertisers of the expected ads."""
 
 
 def judge_missing(running: Tally, every: Tally | None, *, was_doubted: bool) -> Shrinkage:
-    """Return what to make of a check. `every` is None for a short check."""
-    of_running = Shrinkage.of(running.left, running.expected, was_doubted=False)
+    """Evaluate the counts of the running ads and of all ads (`every`; None for a short check)."""
+    running_loss = Shrinkage.of(running.left, running.expected, was_doubted=False)
     if every is None:
-        return of_running
-    of_all = Shrinkage.of(every.left, every.expected, was_doubted=False)
-    if not (of_all.is_doubted or of_running.shrunk):
+        return running_loss
+    total_loss = Shrinkage.of(every.left, every.expected, was_doubted=False)
+    if not (total_loss.is_doubted or running_loss.shrunk):
         return Shrinkage()
     if was_doubted:
         return Shrinkage(lost=every.missing)
-    return of_running if of_running.shrunk else of_all
+    return running_loss if running_loss.shrunk else total_loss

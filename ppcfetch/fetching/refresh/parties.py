@@ -1,8 +1,11 @@
-"""Who wants a check, whether it goes on when one of them withdraws, and who pays for it then.
+"""Rules for a shared check: whether it continues when a requester withdraws, and who pays then.
 
-A party is anybody who can request a check. `user:7` is a person, `lists:7` their lists, and
-`schedule:7` the regular checks of their watches. `command` is `ppcfetch fetch`, and `import` stands
-for all imports together.
+A check is one update of a domain's ads. A party is anybody who can request one: `user:7` is a user,
+`lists:7` their domain lists, and `schedule:7` their scheduled checks. `command` is `ppcfetch
+fetch`, and `import` represents all imports.
+
+The payer is the account charged for the check's billed searches, such as the user who accepted its
+cost. An account is a user ID or "command". `postgres.parties` stores all this.
 """
 
 from collections.abc import Collection
@@ -11,7 +14,7 @@ from dataclasses import dataclass, replace
 COMMAND = "command"
 IMPORT = "import"
 UNKNOWN = "unknown"
-"""A party that has joined under an older release, or before the check was continued."""
+"""A placeholder for a party that joined under an older release, or before the check continued."""
 
 
 def party_of(requester: str) -> str:
@@ -20,7 +23,7 @@ def party_of(requester: str) -> str:
 
 
 def account_of(party: str) -> str:
-    """Return who pays for a party, as `jobs.payer` has it: a user's ID, or "command"."""
+    """Return a party's account, as stored in `jobs.payer`: "7" for `lists:7`, or "command"."""
     return party.partition(":")[2] or COMMAND
 
 
@@ -29,9 +32,9 @@ class NewPayer:
     """Who pays for the rest of a check after its payer has withdrawn."""
 
     account: str | None
-    """A user's ID or "command". With None, a scheduled check returns to its watcher's share."""
+    """None returns a scheduled check to its watcher's budget for automatic checks."""
     keeps_ceiling: bool
-    """If not, they have agreed to no price, so the check stops like an ordinary look-up."""
+    """If false, the new payer has accepted no cost, so the default spending limit applies."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -41,26 +44,26 @@ class Parties:
     fetch_id: int
     job_id: int
     queued_by: str | None
-    """The party that queued the check, unless that was a person."""
+    """The party that queued the check, or None if a user did."""
     people: tuple[str, ...]
     background: tuple[str, ...]
-    """The parties other than people, in the order in which they came."""
+    """The parties other than users (`people`), in the order in which they joined."""
     visitor: str | None
-    """The person who has promoted the check only by opening its page; not among `people`."""
+    """The user who raised the check's priority merely by opening its page; not among `people`."""
     payer: str
     agreed: tuple[str, ...]
-    """The accounts that have chosen *Read all*, or have accepted the check's price."""
+    """The accounts that have chosen *Read all*, or have accepted the check's cost."""
     charged: str
     """The account whose daily allowance the next pages count against."""
     pages_per_day: int | None
-    """The daily allowance of those who have joined. None without a limit, and at a provider."""
+    """The daily allowance of the parties that joined; None if unlimited or searches are billed."""
 
     def __contains__(self, party: str) -> bool:
         """Return whether a party wants the check."""
         return party in (*self.people, *self.background, self.visitor)
 
     def without(self, leaving: Collection[str]) -> "Parties":
-        """Return those who remain when some parties withdraw."""
+        """Return a copy without the parties in `leaving`."""
         accounts = {account_of(person) for person in self.people if person in leaving}
         return replace(
             self,
@@ -73,14 +76,14 @@ class Parties:
     def is_wanted_by_others(self, leaving: Collection[str]) -> bool:
         """Return whether somebody else wants the check, so that it goes on without `leaving`.
 
-        A mere visitor never becomes the payer, so a visit counts only if no person has to pay.
+        A mere visitor never becomes the payer, so a visit counts only if no user has to pay.
         """
         others = self.without(leaving)
         has_free_visit = others.visitor is not None and self.payer == COMMAND
         return bool(others.people or others.background) or has_free_visit
 
     def successors(self) -> list[str]:
-        """Return who could be charged next, the payer first; nobody while `charged` wants it."""
+        """Return the parties that could replace `charged`, the payer first; empty if it remains."""
         parties = [party for party in (*self.people, *self.background) if party != UNKNOWN]
         if self.charged in map(account_of, parties):
             return []
@@ -88,7 +91,7 @@ class Parties:
 
     def next_payer(self, leaving: Collection[str]) -> NewPayer | None:
         """Return who pays once `leaving` have withdrawn; None if the payer stays the same."""
-        # A colleague may pay for the checks of a team's list, so the list's owner is not enough.
+        # A colleague may pay for a team's list, so the payer can differ from the list's owner.
         may_lose_payer = self.payer in map(account_of, leaving) or self.queued_by in leaving
         others = self.without(leaving)
         if self.payer == COMMAND or not may_lose_payer or self.payer in others.agreed:

@@ -1,4 +1,10 @@
-"""The price of a check at a provider, and whether the check is short or full."""
+"""Estimate what a check (one update of a domain's ads) costs in searches, or billed requests.
+
+One search returns a page of 100 ads, most recently shown first. A full check reads all pages. A
+short check (`FetchKind.REFRESH`) reads back to the high-water mark, before which all ads are
+stored. A check stops at its ceiling, or spending limit, and can be continued later. A domain is
+partly read if a check has stopped and none has completed.
+"""
 
 from dataclasses import dataclass
 from datetime import datetime, timedelta
@@ -9,45 +15,49 @@ from ppcfetch.archive.wire.page import PAGE_SIZE
 from ppcfetch.fetching.refresh.fetch import SAME_TOP, Fetch, FetchKind, WalkScope, kind_of
 from ppcfetch.words import _, number, plural
 
-_CONFIRMATION = 2
-"""The searches that confirm an empty response: its repeat, and the control query."""
+_CONFIRM_SEARCHES = 2
+"""Confirming an empty response takes a retry, and a control query for a domain that has ads."""
 REPEATS = 4
-"""The most searches that a continued check loses before it gives up an expired cursor: two replies,
-each with a control query. One bad reply costs at most two, and a list's full last page one."""
-_OUTGROWN = 1.05
+"""The most searches that a continued check wastes on an expired cursor: two tries, each with a
+control query. This also covers one bad response (two searches) and a full last page (one)."""
+_TOTAL_TOLERANCE = 1.05
 """A check may find a few more ads than the total, since ads start and expire while it runs."""
 TRIED_AGAIN_AFTER = timedelta(days=30)
-"""For so long, a check that has stopped shows that the next one needs more searches than it had."""
+"""For this long after a check has stopped, the next check is assumed to need more searches."""
 
 
 @dataclass(frozen=True, slots=True)
 class Size:
-    """What is known of a domain before a check; by default nothing."""
+    """The facts about a domain that determine a check's cost. The defaults mean an unknown domain.
+
+    `mark` is the high-water mark. `walked_at` is the end of the last full check, and `checked_at`
+    of the last complete check. `short_requests` is the usual cost of a short check.
+    """
 
     now: datetime
     ordinary: int = ORDINARY_SEARCHES
-    """The searches that a look-up may use without anybody's agreement."""
+    """The default ceiling: the searches that a check may use without anybody's consent."""
     mark: datetime | None = None
     walked_at: datetime | None = None
     checked_at: datetime | None = None
     ads: int = 0
     agreed_ads: int = 0
-    """The most ads that one check has read to its end. Somebody has agreed to pay for as many."""
+    """The most ads that a complete check has read. Their cost counts as already accepted."""
     short_requests: int = 1
     doubted_from: datetime | None = None
-    """While a takedown is in doubt: how far back the check has read that raised the doubt."""
+    """While a loss of ads is unconfirmed: how far back the check that noticed the loss had read."""
     partly_read_ads: int = 0
-    """Until a check is complete: the ads that are stored."""
+    """For a partly read domain: the number of stored ads."""
     partly_read_mark: datetime | None = None
-    """Until a check is complete: the `mark` of the checks that have stopped."""
+    """For a partly read domain: the high-water mark of the stopped checks."""
     tried_pages: int = 0
-    """The most pages that a check has lately read in vain, if more than one, with none complete."""
+    """The most pages (if over one) of a recently stopped check that no complete check followed."""
     early_count: int | None = None
-    """Until a check is complete: the running ads, if a check has read beyond them."""
+    """For a partly read domain: the number of running ads, if a check has read them all."""
 
     @property
     def is_unknown(self) -> bool:
-        """Whether no check has told anything about the number of ads yet."""
+        """Whether nothing is known about the number of ads yet."""
         return self.checked_at is None and not self.ads
 
 
@@ -62,73 +72,73 @@ class Price:
     ceiling: int
     ordinary: int
     unattended: int
-    """The ceiling where nobody can be asked: in the schedule, the API and commands."""
+    """The ceiling if no user can be prompted: in the schedule, the API and commands."""
     is_known: bool = True
     """False if the source gives no total, or one that the ads found so far have disproved."""
 
     @property
     def needs_agreement(self) -> bool:
-        """Whether a person has to see the price before the check may use its ceiling."""
+        """Whether the estimate exceeds the default ceiling, so that a user must accept the cost."""
         return self.estimate > self.ordinary
 
     def allowed(self, accepted: int | None, *, is_unattended: bool = False) -> int:
-        """Return the searches that the check may use if somebody has accepted so many."""
+        """Return the ceiling to apply, given the searches that a user has `accepted`, if any."""
         if is_unattended and accepted is None:
             return self.unattended
         return max(min(accepted or 0, self.ceiling), self.ordinary)
 
 
 def price_check(size: Size, reach: WalkScope, running: Fetch | None = None) -> Price:
-    """Return the price of a domain's next check, or of the rest of the `running` one."""
+    """Return the cost of a domain's next check, or the remaining cost of the check `running`."""
     kind = kind_of(
         size.mark, size.walked_at, now=size.now, full_every=reach.full_every, full=reach.full
     )
     until = size.mark - reach.overlap if size.mark and kind is FetchKind.REFRESH else None
     if size.doubted_from and reach == reach.without_full_checks:
         kind, until = FetchKind.REFRESH, size.doubted_from
-    # The rest of a partly read domain is all of it, also after a check of its newest ads.
+    # A check keeps its kind, except that continuing a partly read domain always reads everything.
     if running and not (running.needs_consent and size.partly_read_ads):
         kind, until = running.kind, running.until
-    found = max(size.partly_read_ads, running.found if running else 0)
+    found_ads = max(size.partly_read_ads, running.found if running else 0)
     total = running.total if running else None
-    if total and found > total.upper * _OUTGROWN:
+    if total and found_ads > total.upper * _TOTAL_TOLERANCE:
         total = None
     is_known = True
-    pages = running.pages if running else 0
-    # What a check finds raises `short_requests`, so a stopped one always seems to be near its end.
-    near_end = _CONFIRMATION if running and running.needs_consent and pages else 0
-    if kind is FetchKind.REFRESH and pages + near_end <= size.short_requests:
+    pages_read = running.pages if running else 0
+    # Found ads raise `short_requests`, so a stopped check always seems nearly done.
+    end_margin = _CONFIRM_SEARCHES if running and running.needs_consent and pages_read else 0
+    if kind is FetchKind.REFRESH and pages_read + end_margin <= size.short_requests:
         estimate = size.short_requests
-    elif total:  # also of a short check that has proved longer than expected
+    elif total:  # A full check, or a short check that has proved longer than expected.
         estimate = ceil((total.lower + total.upper) / 2 / PAGE_SIZE)
     else:
-        estimate = _full_check(max(size.ads, found)) if size.ads or size.checked_at else 1
-        is_known = not running or size.ads > found
-    estimate = max(estimate - pages, 1)
+        estimate = _full_check_cost(max(size.ads, found_ads)) if size.ads or size.checked_at else 1
+        is_known = not running or size.ads > found_ads
+    estimate = max(estimate - pages_read, 1)
     if running and running.finished_at and size.now - running.finished_at > SAME_TOP:
-        estimate += pages if running.needs_consent else 0  # to read the top again
+        estimate += pages_read if running.needs_consent else 0  # The first pages must be reread.
     ceiling = with_margin(estimate) if estimate > size.ordinary else size.ordinary
     if running and running.needs_consent and is_known:
         ceiling = max(ceiling, estimate + REPEATS)
-    agreed = with_margin(_full_check(size.agreed_ads)) if size.agreed_ads else 0
+    agreed = with_margin(_full_check_cost(size.agreed_ads)) if size.agreed_ads else 0
     return Price(
         kind, until, estimate, ceiling, size.ordinary, max(agreed, size.ordinary), is_known
     )
 
 
 def price_short_check(size: Size, reach: WalkScope) -> Price:
-    """Return the price of the check that the schedule starts in place of a full one.
+    """Return the cost of the short check that the schedule starts in place of a full check.
 
-    If the domain has never been read whole, it reads the newest ads with the unasked searches.
+    For a partly read domain, that check reads the newest ads within the default ceiling.
     """
     if size.checked_at or size.partly_read_mark is None:
         return price_check(size, reach.without_full_checks)
-    until, most = size.partly_read_mark - reach.overlap, size.ordinary
-    return Price(FetchKind.REFRESH, until, 1, ceiling=most, ordinary=most, unattended=most)
+    until, limit = size.partly_read_mark - reach.overlap, size.ordinary
+    return Price(FetchKind.REFRESH, until, 1, ceiling=limit, ordinary=limit, unattended=limit)
 
 
 def estimate_regular_check(size: Size, reach: WalkScope) -> int:
-    """Return the searches of a domain's usual short check, once the domain has been read whole.
+    """Return the searches of a domain's usual short check, once a full check has completed.
 
     For a partly read domain without an exact count this is an upper bound: all its ads may run.
     """
@@ -138,29 +148,29 @@ def estimate_regular_check(size: Size, reach: WalkScope) -> int:
 
 
 def estimate_rest(size: Size, stopped: Fetch) -> int:
-    """Return the searches that the schedule expects the rest of a stopped check to take.
+    """Return the schedule's estimate of the searches needed to finish a stopped check.
 
-    Nobody knows how far a short check has to go. A person is shown the price of the whole domain.
-    The schedule expects the usual pages, and those of the ads that the archive has gained. Its
-    total is rounded, and a check that falls short is wasted, so after one the upper end counts.
+    A short check's length is unknown, so users are shown the cost of the whole domain. The schedule
+    instead expects the usual pages, plus pages for the ads added since. The archive reports its
+    total as a range. After a failed try the upper bound is used, as a check that stops is wasted.
     """
-    rest = price_check(size, WalkScope(), stopped).estimate
+    remaining = price_check(size, WalkScope(), stopped).estimate
     if stopped.is_refresh and size.checked_at:
-        whole = size.short_requests
+        total_pages = size.short_requests
         if total := stopped.total:
-            listed = total.upper if size.tried_pages else (total.lower + total.upper) / 2
-            gained = listed - size.agreed_ads
-            whole += ceil(gained / PAGE_SIZE) if total.lower > size.agreed_ads else 0
-            whole = min(whole, _full_check(total.upper))
+            listed_ads = total.upper if size.tried_pages else (total.lower + total.upper) / 2
+            added_ads = listed_ads - size.agreed_ads
+            total_pages += ceil(added_ads / PAGE_SIZE) if total.lower > size.agreed_ads else 0
+            total_pages = min(total_pages, _full_check_cost(total.upper))
         is_outdated = stopped.finished_at and size.now - stopped.finished_at > SAME_TOP
-        rest = max(whole - stopped.pages, 1) + (stopped.pages if is_outdated else 0)
+        remaining = max(total_pages - stopped.pages, 1) + (stopped.pages if is_outdated else 0)
     tried = max(size.tried_pages, stopped.pages)
-    return max(rest, with_margin(tried) - stopped.pages) if tried > 1 else rest
+    return max(remaining, with_margin(tried) - stopped.pages) if tried > 1 else remaining
 
 
 def with_margin(estimate: int) -> int:
     """Return the ceiling of an estimate: a third more, for growth and repeated requests."""
-    return max(ceil(estimate * 4 / 3), estimate + _CONFIRMATION)
+    return max(ceil(estimate * 4 / 3), estimate + _CONFIRM_SEARCHES)
 
 
 def describe_price(estimate: int, ceiling: int, *, is_minimum: bool = False) -> str:
@@ -170,10 +180,10 @@ def describe_price(estimate: int, ceiling: int, *, is_minimum: bool = False) -> 
     take any number.
     """
     searches = plural(estimate, "{} search", "{} searches")
-    words = _("at least {}, at most {}") if is_minimum else _("about {}, at most {}")
-    return words.format(searches, number(ceiling))
+    template = _("at least {}, at most {}") if is_minimum else _("about {}, at most {}")
+    return template.format(searches, number(ceiling))
 
 
-def _full_check(ads: int) -> int:
-    """Return the pages, and one more to read the top again or to confirm that there are no ads."""
+def _full_check_cost(ads: int) -> int:
+    """Return the pages that `ads` fill, plus one to reread the first page or confirm "no ads"."""
     return 1 if 0 < ads <= PAGE_SIZE else max(ceil(ads / PAGE_SIZE), 1) + 1

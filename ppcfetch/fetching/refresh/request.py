@@ -1,4 +1,7 @@
-"""Request a refresh: the row first, then the message."""
+"""Request a check (a `Fetch`): one update of a domain's ads. Used by the site, API and commands.
+
+The request is committed to PostgreSQL first, and only then is its job published to Redis.
+"""
 
 from dataclasses import dataclass, field
 from datetime import timedelta
@@ -19,7 +22,7 @@ class AlreadyFresh(NotAllowedNow):
 
 
 class TooManyActive(NotAllowedNow):
-    """The requester has to wait until one of their fetches has ended."""
+    """The user has reached the limit of concurrent checks."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,43 +32,43 @@ class Request:
     domain: DomainName
     reason: FetchReason
     asked_by: int | None = None
-    """The number of a user."""
+    """The ID of the requesting user."""
     force: bool = False
     """Whether to fetch the domain even if it is fresh."""
     window: timedelta = timedelta(0)
-    """How old a domain may be to count as fresh."""
+    """The domain counts as fresh if its last complete check is younger than this."""
     limit: int | None = None
-    """The most active fetches that the user may have started, None for no limit."""
+    """The user's limit of concurrent checks; None for no limit."""
     pages_per_day: int | None = None
-    """The most pages that the user's fetches may read, None for no limit."""
+    """The user's daily allowance of archive pages; None for no limit."""
     reach: WalkScope = field(default_factory=WalkScope)
     gives_consent: bool | None = None
-    """Whether a check that waits for consent continues; None: only if searches are free."""
+    """Whether to continue a check stopped at its spending limit; None: only if that is free."""
     accepts: int | None = None
-    """The ceiling in searches that the person has been shown."""
+    """The maximum cost, in billed searches, that the user was shown."""
     is_unattended: bool = True
-    """Whether a program requests it, so that nobody can be shown a price."""
+    """Whether the request comes from a program, so that no user can be shown the cost."""
     is_visit: bool = False
-    """Whether a page requests it on being opened, so that nobody has pressed a button."""
+    """Whether the request was triggered by opening the domain's page, rather than by a button."""
 
     @property
     def requester(self) -> str:
-        """Whose turn the fetch takes."""
+        """The name under which the job takes its turn in the queue, such as `user:7`."""
         return str(self.reason) if self.asked_by is None else f"user:{self.asked_by}"
 
 
 @dataclass(frozen=True, slots=True)
 class RefreshResult:
-    """The fetch that refreshes the domain, and the jobs to publish, whatever they are about."""
+    """The requested check, and the (ID, pool) of all jobs to publish, including unrelated ones."""
 
     fetch: Fetch
     jobs: tuple[tuple[int, Pool], ...]
     joined: bool
-    """Whether the fetch was already active."""
+    """Whether the check already existed."""
 
 
 class Fetches(Protocol):
-    """Fetch rows: the requests, which are never lost once answered."""
+    """Durable storage for checks: a request that has been acknowledged is never lost."""
 
     def request(self, request: Request) -> RefreshResult:
         """Store a request with its job in one transaction, or add it to the active fetch.
@@ -91,10 +94,10 @@ def request_refresh(request: Request, *, fetches: Fetches, publisher: Publisher)
     Raises: NotAllowedNow when the domain is fresh or the requester has too many active fetches;
     DatabaseUnavailable when nothing is known to be stored.
     """
-    asked = fetches.request(request)
+    result = fetches.request(request)
     log = structlog.get_logger().bind(
-        fetch=asked.fetch.id, domain=str(request.domain), reason=str(request.reason)
+        fetch=result.fetch.id, domain=str(request.domain), reason=str(request.reason)
     )
-    log.info("fetch.joined" if asked.joined else "fetch.requested", asked_by=request.asked_by)
-    publish_committed(publisher, asked.jobs)
-    return asked
+    log.info("fetch.joined" if result.joined else "fetch.requested", asked_by=request.asked_by)
+    publish_committed(publisher, result.jobs)
+    return result

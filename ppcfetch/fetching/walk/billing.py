@@ -1,8 +1,9 @@
-"""What a walk does differently when a provider bills each search and caches its responses.
+"""Adapt a check (one update of a domain's ads) to a provider that bills and caches each search.
 
-It may skip the second look at the top of the list, which would add a tenth to the bill. The next
-check finds the ads that moved on its first page, or else does look again. Until then they are
-missing, and an advertiser with no other ad seems to arrive a check late.
+Ads that are shown during a check move to the top of the archive's listing, so a check normally ends
+by rereading the top. That would add a tenth to the bill, so it may be skipped. The next check finds
+those ads on its first page, or else does reread the top. Until then they are missing, and an
+advertiser with no other ad is reported one check late.
 """
 
 from collections.abc import Callable
@@ -21,31 +22,31 @@ class History:
     """What earlier checks of a domain have found."""
 
     was_checked: bool = False
-    """Whether one of them was complete."""
+    """Whether any earlier check was complete."""
     had_ads: bool = False
     mark: datetime | None = None
-    """The newest last shown time when the last one began. What it missed was shown later."""
+    """The newest last-shown time when the last check began. Any ad it missed was shown later."""
     has_waited: bool = False
     """Whether this check stored its last page over an hour ago."""
     found: int = 0
     """The ads that this check has found so far, each counted once."""
 
     def query_for(self, query: Query, job: Job, before: Checkpoint) -> Query:
-        """Return the query of the next page, past the cache if the point is to ask again."""
-        repeats = before.lap > 0 or before.restarted or before.is_repeat or has_doubted_reply(job)
+        """Return the query for the next page, bypassing the provider's cache if it is a repeat."""
+        is_repeat = before.lap > 0 or before.restarted or before.is_repeat or has_doubted_reply(job)
         return replace(
             query,
             expects_ads=query.expects_ads or self.had_ads or job.pages > 0,
-            bypasses_cache=repeats or self.was_checked,
+            bypasses_cache=is_repeat or self.was_checked,
             is_retried=True,
         )
 
     def decide_on_top(self, before: Checkpoint, page: ArchivePage) -> Checkpoint:
-        """Decide at a walk's first page whether it saves the second look at the top.
+        """At a check's first page, decide whether to skip rereading the top (`leaves_top`).
 
-        It does if no ad can be missed twice that way: in a first check, and in a refresh whose
-        first page has all that the last check can have missed. A later full walk always looks,
-        because it counts the ads that it has not seen.
+        Skipping is safe if no ad can be missed twice: in a first check, and in a short check whose
+        first page covers all that the last check can have missed. A later full check always
+        rereads, because it counts the ads that it has not seen.
         """
         if before.lap or before.lap_pages:
             return before

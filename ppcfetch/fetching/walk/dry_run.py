@@ -1,4 +1,7 @@
-"""A first check without a queue or a database: the requests of a worker, and nothing stored."""
+"""Send the requests of a domain's first check as a worker would, without a queue or a database.
+
+`cli.recording` uses this to record the ad archive's responses. No ads are stored.
+"""
 
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
@@ -23,8 +26,9 @@ from ppcfetch.queue.lease import Holder, Lease
 def dry_run(
     domain: DomainName, archive: Archive, source: Source, take_turn: Callable[[], str]
 ) -> None:
-    """Walk a domain to its end; `take_turn` waits for the rate limit and returns an egress.
+    """Read all pages of a domain's ads.
 
+    `take_turn` waits for the rate limit, and returns the egress (proxy or direct route) to use.
     Raises: the first error that would interrupt a worker's job.
     """
     job = Job(
@@ -45,7 +49,7 @@ def dry_run(
         run,
         archive=archive,
         pages=run,
-        rate_limiter=_Turns(take_turn),
+        rate_limiter=_BlockingRateLimiter(take_turn),
         clock=SystemClock(),
         patience=timedelta(0),
         provider=Provider(source.name, lambda _task: History()) if source.is_billed else None,
@@ -55,29 +59,30 @@ def dry_run(
 
 @dataclass(slots=True)
 class _RunInMemory:
-    """The protocols `Run` and `Pages`, with just enough memory to notice an endless walk."""
+    """Implements `Run` and `Pages`, with just enough state to detect an endless listing."""
 
     lease: Lease
     found: set[str] = field(default_factory=set)
     barren: int = 0
+    """The number of consecutive pages without a new ad."""
 
     def check(self) -> None:
-        """Return, since nobody can take this lease away."""
+        """Do nothing, since nobody can take this lease away."""
 
     def advanced(self, job: Job) -> None:
         self.lease = replace(self.lease, job=job)
 
     def write_page(self, lease: Lease, page: ArchivePage, checkpoint: Checkpoint) -> Progress:
-        new = {ad.creative_id for ad in page.ads} - self.found
-        self.found |= new
-        self.barren = 0 if new else self.barren + 1
+        new_ids = {ad.creative_id for ad in page.ads} - self.found
+        self.found |= new_ids
+        self.barren = 0 if new_ids else self.barren + 1
         job = lease.job.advanced(checkpoint.to_json(), ended=checkpoint.ended)
-        return Progress(job, len(new), changed=0, found=len(self.found), barren=self.barren)
+        return Progress(job, len(new_ids), changed=0, found=len(self.found), barren=self.barren)
 
 
 @dataclass(frozen=True, slots=True)
-class _Turns:
-    """The protocol `RateLimiter` without rests, so that a failure ends the walk."""
+class _BlockingRateLimiter:
+    """A `RateLimiter` without cooldowns, so that any failure ends the dry run."""
 
     take_turn: Callable[[], str]
 

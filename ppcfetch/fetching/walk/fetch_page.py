@@ -1,4 +1,8 @@
-"""Ask the archive when the rate limiter allows it, and report the result to it."""
+"""Send a job's request to Google's ad archive under the rate limit, and report the outcome.
+
+Each request needs a permit from the rate limiter, which names the egress (a proxy or the direct
+connection) to use. The limiter is also a circuit breaker: after failures it imposes a cooldown.
+"""
 
 from collections.abc import Callable, Generator
 from contextlib import AbstractContextManager, nullcontext
@@ -36,7 +40,7 @@ T = TypeVar("T")
 
 
 class Gate(Protocol):
-    """What decides whose request is next."""
+    """Decides which job gets the next permit."""
 
     def acquire(
         self, job: Job, acquire: Callable[[Pool], Permit | timedelta]
@@ -46,28 +50,28 @@ class Gate(Protocol):
 
 
 class Meter(Protocol):
-    """What counts a provider's searches, and stops a job at its ceiling."""
+    """Counts the requests that a provider bills, and stops a job at its spending limit."""
 
     def require(self, job: Job) -> None:
         """Raise unless the job may send another request."""
         ...
 
     def charging(self, job: Job) -> AbstractContextManager[None]:
-        """Charge the job with the requests that are sent meanwhile."""
+        """Charge the job with the requests that are sent inside the block."""
         ...
 
 
 @dataclass(frozen=True, slots=True)
 class ArchiveAccess:
-    """What a request to the archive needs."""
+    """The dependencies for sending a request to the archive."""
 
     archive: Archive
     rate_limiter: RateLimiter
     clock: Clock
     patience: timedelta
-    """The longest wait in a thread, as for a backoff; beyond it the job rests."""
+    """The longest time that a job waits in its thread. For longer waits, the job is postponed."""
     gate: Gate | None = None
-    """None if there is no rate to share out."""
+    """None if there is no rate limit."""
     meter: Meter | None = None
     """None if requests are free."""
 
@@ -81,79 +85,80 @@ class ArchiveAccess:
 def fetch_page(
     run: Run, query: Query, cursor: str | None, *, access: ArchiveAccess
 ) -> Generator[None, None, ArchivePage]:
-    """Return a page of a query, as `ask_archive` does."""
+    """Request one page of ads through `ask_archive`."""
     return (yield from ask_archive(run, partial(access.archive.page, query, cursor), access=access))
 
 
 def ask_archive(
     run: Run, request: Callable[..., T], *, access: ArchiveAccess
 ) -> Generator[None, None, T]:
-    """Return the answer to a request; if one egress fails, another one is tried.
+    """Call `request(via=egress)` and return its response. If one egress fails, try another.
 
-    The request is called with the egress as `via`. Store each answer before asking again: a job
-    that has to wait for its turn starts again from its checkpoint.
+    Store each response before the next request: a job that has to queue for a permit restarts from
+    its checkpoint.
     Yields None at moments when the run may be stopped without losing work.
     Raises: LeaseLost, Retryable, Permanent; `queue.outcome.decide` says what each means.
     """
-    began = access.clock.monotonic()
+    started_at = access.clock.monotonic()
     while True:
-        permit = yield from _wait_for_turn(run, access=access)
+        permit = yield from _wait_for_permit(run, access=access)
         try:
             with access.meter.charging(run.lease.job) if access.meter else nullcontext():
-                answer = _counted(partial(request, via=permit.egress), access.clock)
+                response = _call_with_metrics(partial(request, via=permit.egress), access.clock)
         except Retryable as failure:
-            rest = access.rate_limiter.failed(permit, failure)
-            if rest is None:
+            cooldown = access.rate_limiter.failed(permit, failure)
+            # None leaves the retry to the job queue; zero allows another try right away.
+            if cooldown is None:
                 raise
-            if rest or _waited(began, access) > access.patience:
+            if cooldown or _elapsed(started_at, access) > access.patience:
                 # The breaker is open: an outage must not use up the job's attempts.
-                raise ArchiveThrottled(str(failure), retry_after=rest) from failure
+                raise ArchiveThrottled(str(failure), retry_after=cooldown) from failure
             yield None
         except ArchiveUnreadable as failure:
-            # The egress may have damaged the answer; if it comes again over another, it did not.
+            # The egress may have damaged the response, unless a retry over another fails too.
             if run.lease.job.attempts:
-                _rest_if_common(permit, failure, access)
+                _postpone_if_widespread(permit, failure, access)
             else:
                 access.rate_limiter.suspect(permit, failure)
             raise
         except ArchiveChanged as failure:
-            _rest_if_common(permit, failure, access)
+            _postpone_if_widespread(permit, failure, access)
             raise
         except Permanent:
-            # Whatever it said, the archive answered: that is all the rate limiter wants to know.
+            # The archive did respond, which is all that matters to the rate limiter.
             access.rate_limiter.succeeded(permit)
             raise
         else:
             access.rate_limiter.succeeded(permit)
-            return answer
+            return response
 
 
-def _rest_if_common(permit: Permit, failure: ArchiveChanged, access: ArchiveAccess) -> None:
-    """Treat an answer that we do not understand as none.
+def _postpone_if_widespread(permit: Permit, failure: ArchiveChanged, access: ArchiveAccess) -> None:
+    """Report a response in an unexpected format to the circuit breaker, as if it were an outage.
 
-    After several in a row the archive has changed for everybody: then jobs rest instead of dying.
-    Raises: ArchiveThrottled.
+    Several in a row mean that the format has changed for all jobs, which should wait, not fail.
+    Raises: ArchiveThrottled in that case.
     """
-    rest = access.rate_limiter.failed(permit, ArchiveUnavailable(str(failure)))
-    if rest is not None:
-        raise ArchiveThrottled(str(failure), retry_after=rest) from failure
+    cooldown = access.rate_limiter.failed(permit, ArchiveUnavailable(str(failure)))
+    if cooldown is not None:
+        raise ArchiveThrottled(str(failure), retry_after=cooldown) from failure
 
 
-def _counted(request: Callable[[], T], clock: Clock) -> T:
-    """Return the answer to a request, and count how it ended and how long it took."""
-    began = clock.monotonic()
+def _call_with_metrics(request: Callable[[], T], clock: Clock) -> T:
+    """Return the response to a request, and record its outcome and duration as metrics."""
+    started_at = clock.monotonic()
     try:
-        answer = request()
+        response = request()
     except PpcFetchError as error:
-        count("archive_requests", _outcome(error))
+        count("archive_requests", _outcome_label(error))
         raise
     finally:
-        observe("archive_request_seconds", clock.monotonic() - began)
+        observe("archive_request_seconds", clock.monotonic() - started_at)
     count("archive_requests", "answered")
-    return answer
+    return response
 
 
-def _outcome(error: PpcFetchError) -> str:
+def _outcome_label(error: PpcFetchError) -> str:
     match error.__cause__ if isinstance(error.__cause__, ArchiveChanged) else error:
         case ProxyFailed():
             return "proxy_failed"
@@ -168,14 +173,15 @@ def _outcome(error: PpcFetchError) -> str:
     return "unanswered"
 
 
-def _wait_for_turn(run: Run, *, access: ArchiveAccess) -> Generator[None, None, Permit]:
+def _wait_for_permit(run: Run, *, access: ArchiveAccess) -> Generator[None, None, Permit]:
+    """Sleep until a permit is granted; raise ArchiveThrottled if that would exceed `patience`."""
     if access.meter:
         access.meter.require(run.lease.job)
     clock = access.clock
-    began = clock.monotonic()
+    started_at = clock.monotonic()
     while not isinstance(permit := access.acquire(run.lease.job), Permit):
         run.check()
-        if _waited(began, access) + permit > access.patience:
+        if _elapsed(started_at, access) + permit > access.patience:
             message = f"{NOT_ITS_TURN} {permit.total_seconds():.0f} s"
             raise ArchiveThrottled(message, retry_after=permit, reason=WaitReason.RATE_LIMIT)
         clock.sleep(min(max(permit.total_seconds(), MIN_NAP_SECONDS), MAX_NAP_SECONDS))
@@ -184,5 +190,5 @@ def _wait_for_turn(run: Run, *, access: ArchiveAccess) -> Generator[None, None, 
     return permit
 
 
-def _waited(since: float, access: ArchiveAccess) -> timedelta:
+def _elapsed(since: float, access: ArchiveAccess) -> timedelta:
     return timedelta(seconds=access.clock.monotonic() - since)

@@ -1,8 +1,11 @@
-"""Decide what follows a reply of the archive: store it, ask again, or start from the top.
+"""Decide what a job does with a response of the ad archive: store it, retry, restart or fail.
 
-A reply that would lose pages is believed only when it comes a second time. A run may get only one
-request, so the job's row remembers the first time: in its checkpoint if the reply had ads to store,
-and else in its `wait_reason`.
+`run_job` calls the pure function `decide_next_step` as it pages through ("walks") a domain's ads.
+The top is the listing's first page. A provider is a paid service that reads the archive for us.
+
+A response that would lose pages is accepted only when it comes a second time. A run may send just
+one request, so the first time is recorded in the job's row: in its checkpoint if the response had
+ads to store, and otherwise in its `wait_reason`.
 """
 
 from dataclasses import dataclass, replace
@@ -37,14 +40,14 @@ Reply = ArchivePage | Failure
 
 @dataclass(frozen=True, slots=True)
 class Position:
-    """Where a walk stands when it sends a request."""
+    """The state of a walk at the time of a request."""
 
     job: Job
     checkpoint: Checkpoint
     provider: str | None = None
-    """The provider that is asked; None for the archive itself."""
+    """The provider's name; None if the archive is read directly."""
     history: History | None = None
-    """Known only with a provider."""
+    """The results of the domain's earlier checks; loaded only with a provider."""
     is_advertiser: bool = False
     had_ads: bool = False
     """Whether earlier checks have found ads. Looked up only when the archive itself lists none."""
@@ -53,17 +56,17 @@ class Position:
 
     @property
     def has_foreign_cursor(self) -> bool:
-        """Whether the source has been changed since the last page."""
+        """Whether the cursor was issued by a different source than the current one."""
         return self.checkpoint.cursor is not None and self.checkpoint.provider != self.provider
 
     @property
     def may_have_expired(self) -> bool:
-        """Whether the cursor is old, and the walk may still give it up."""
+        """Whether the cursor is old, and the walk is still allowed to restart without it."""
         return self.checkpoint.is_old and self.checkpoint.may_restart
 
     @property
     def probes_top(self) -> bool:
-        """Whether the request is for the top of the list, only to rule out an outage."""
+        """Whether the request is for the first page, only to rule out an outage."""
         return self.may_have_expired and self.job.wait_reason is WaitReason.CURSOR_FAILS
 
 
@@ -84,14 +87,14 @@ class AskAgain:
 
 @dataclass(frozen=True, slots=True)
 class StartFromTop:
-    """Give up the cursor. The ads that are stored stay."""
+    """Discard the cursor and restart at the first page, keeping the stored ads."""
 
     checkpoint: Checkpoint
 
 
 @dataclass(frozen=True, slots=True)
 class Fail:
-    """End the run with an error that ends the job, at the latest when the error recurs."""
+    """End the run with a permanent error, which fails the job now or when it recurs."""
 
     error: Permanent
 
@@ -100,105 +103,107 @@ _Step = Store | AskAgain | StartFromTop | Fail
 
 
 def decide_next_step(at: Position, reply: Reply) -> _Step:
-    """Return what a walk does with the reply to its request."""
+    """Return the walk's next step, given its state `at` and the page or error that it received."""
     if not isinstance(reply, ArchivePage):
         return _after_failure(at, reply)
     if at.probes_top:
         message = "the archive answers, so the check tries once more to go on where it stopped"
         return AskAgain(NotYet(message, reason=WaitReason.TOP_ANSWERS))
-    # Some sources share their cursors, but only ads that continue the list prove it.
+    # Some sources accept each other's cursors, but only ads that continue the listing prove it.
     if at.has_foreign_cursor and not (reply.ads and keeps_order(at.checkpoint, reply)):
         return StartFromTop(at.checkpoint.from_the_top())
     if is_empty(reply):
         return _after_empty_page(at, reply)
     if lacks_cursor(at.checkpoint, reply) and not at.checkpoint.is_repeat:
         return _store_and_repeat(at, reply)
-    return _believe(at, reply)
+    return _accept_page(at, reply)
 
 
 def is_empty(reply: Reply) -> bool:
-    """Return whether a reply has neither ads nor a cursor."""
+    """Return whether a response is a page with neither ads nor a cursor."""
     return isinstance(reply, ArchivePage) and not reply.ads and reply.next_cursor is None
 
 
-def _believe(at: Position, page: ArchivePage) -> Store:
-    """Move on from a page, which gets a warning if it breaks the archive's order."""
-    before = at.history.decide_on_top(at.checkpoint, page) if at.history else at.checkpoint
+def _accept_page(walk: Position, page: ArchivePage) -> Store:
+    """Store a page and advance the checkpoint. A page that is out of order gets a warning."""
+    before = walk.history.decide_on_top(walk.checkpoint, page) if walk.history else walk.checkpoint
     if not keeps_order(before, page):
-        warning = f"page {at.job.pages + 1} is not ordered by when its ads were last shown"
+        warning = f"page {walk.job.pages + 1} is not ordered by when its ads were last shown"
         page = replace(page, warnings=(*page.warnings, warning))
-    after = checkpoint_after(before, page, walk_pages=at.job.pages + 1, found=at.found)
-    return Store(page, replace(after, provider=at.provider) if after.cursor else after)
+    after = checkpoint_after(before, page, walk_pages=walk.job.pages + 1, found=walk.found)
+    return Store(page, replace(after, provider=walk.provider) if after.cursor else after)
 
 
-def _store_and_repeat(at: Position, page: ArchivePage) -> Store:
-    """Keep the ads of a page, but stay at its cursor. The repeat brings the warnings again."""
-    # A check takes its high-water mark from the first page that it stores.
-    newest = at.checkpoint.newest if at.checkpoint.lap_pages else newest_on(page)
-    issuer = at.provider if at.checkpoint.cursor else None
-    again = replace(at.checkpoint.repeat(), newest=newest, is_old=False, provider=issuer)
-    return Store(replace(page, warnings=()), again)
+def _store_and_repeat(walk: Position, page: ArchivePage) -> Store:
+    """Store a page's ads, but request the page again. Its warnings are left to the repeat."""
+    # The newest time on the first stored page decides how far back the next check must read.
+    newest = walk.checkpoint.newest if walk.checkpoint.lap_pages else newest_on(page)
+    issuer = walk.provider if walk.checkpoint.cursor else None
+    checkpoint = replace(walk.checkpoint.repeat(), newest=newest, is_old=False, provider=issuer)
+    return Store(replace(page, warnings=()), checkpoint)
 
 
-def _after_empty_page(at: Position, page: ArchivePage) -> _Step:
-    """Judge "no ads", which is also how a source may answer an expired cursor."""
-    job, before = at.job, at.checkpoint
+def _after_empty_page(walk: Position, page: ArchivePage) -> _Step:
+    """Handle an empty page, which may mean the listing's end, a glitch or an expired cursor."""
+    job, before = walk.job, walk.checkpoint
     if before.cursor is not None and not has_doubted_reply(job):
         return AskAgain(ArchiveUnavailable(NOTHING_LEFT, reason=WaitReason.EMPTY_PAGE))
-    if before.cursor is None and _doubts_empty_top(at):
+    if before.cursor is None and _should_retry_empty_top(walk):
         message = "the archive lists none of the known ads"
         return AskAgain(ArchiveUnavailable(message, reason=WaitReason.EMPTY_TOP))
-    if at.may_have_expired:
+    if walk.may_have_expired:
         return StartFromTop(before.restart())
     if before.is_old and before.cursor is not None:
         return Fail(ArchiveRejected(NOTHING_LEFT))
     if is_suspicious_end(job, before, page):
         return AskAgain(ArchiveUnavailable(NOTHING_LEFT, reason=WaitReason.EMPTY_PAGE))
-    if at.is_advertiser and not job.pages:
+    if walk.is_advertiser and not job.pages:
         return Store(page, replace(before, identifies=True))
-    return _believe(at, page)
+    return _accept_page(walk, page)
 
 
-def _doubts_empty_top(at: Position) -> bool:
+def _should_retry_empty_top(walk: Position) -> bool:
     """Return whether an empty first page contradicts the known ads for the first time."""
-    if at.provider or at.checkpoint.identifies:
-        return False  # A provider's client has itself asked twice for the top.
-    if at.checkpoint.restarted:  # The job's other reasons are about the cursor that was given up.
-        return at.job.wait_reason is not WaitReason.EMPTY_TOP
-    return (at.had_ads or at.job.pages > 0) and not has_doubted_reply(at.job)
+    if walk.provider or walk.checkpoint.identifies:
+        return False  # A provider's client has already retried the first page.
+    if walk.checkpoint.restarted:  # Any other wait reason refers to the discarded cursor.
+        return walk.job.wait_reason is not WaitReason.EMPTY_TOP
+    return (walk.had_ads or walk.job.pages > 0) and not has_doubted_reply(walk.job)
 
 
-def _after_failure(at: Position, error: Failure) -> _Step:
-    # While the breaker is open, a failure arrives as the cause of ArchiveThrottled.
+def _after_failure(walk: Position, error: Failure) -> _Step:
+    # While the circuit breaker is open, a failure arrives as the cause of ArchiveThrottled.
     cause = error.__cause__ if isinstance(error, ArchiveThrottled) else error
-    if at.has_foreign_cursor and isinstance(cause, Permanent | ArchiveUnavailable):
-        return StartFromTop(at.checkpoint.from_the_top())
-    if isinstance(error, ArchiveRejected) and at.checkpoint.may_restart:
-        return StartFromTop(at.checkpoint.restart())
-    may_blame_cursor = at.may_have_expired and not at.probes_top
+    if walk.has_foreign_cursor and isinstance(cause, Permanent | ArchiveUnavailable):
+        return StartFromTop(walk.checkpoint.from_the_top())
+    if isinstance(error, ArchiveRejected) and walk.checkpoint.may_restart:
+        return StartFromTop(walk.checkpoint.restart())
+    may_blame_cursor = walk.may_have_expired and not walk.probes_top
     if may_blame_cursor and isinstance(cause, ArchiveUnavailable | ArchiveChanged):
-        return _after_old_cursor_failed(at, error)
+        return _after_old_cursor_failed(walk, error)
     return Fail(error) if isinstance(error, Permanent) else AskAgain(error)
 
 
-def _after_old_cursor_failed(at: Position, error: Failure) -> _Step:
-    """Tell an expired cursor from an outage, which must not cost the pages that have been read.
+def _after_old_cursor_failed(walk: Position, error: Failure) -> _Step:
+    """Distinguish an expired cursor from an outage, which must not discard the walk's progress.
 
     1. The cursor fails, and is tried again.
     2. The cursor fails again: CURSOR_FAILS, so the next request probes the top of the list.
     3. The top answers: TOP_ANSWERS. If the top fails too, the source is down: back to step 2.
     4. The cursor still fails, and is given up.
 
-    An unreadable answer is billed, so the cursor is given up at the second one, without a probe.
+    Unreadable responses are billed, so the cursor is given up at the second, without a probe.
     """
-    if isinstance(error, Permanent) and not has_doubted_reply(at.job):
-        # The same text twice in a row ends a job, and the top deserves its own repeat.
+    if isinstance(error, Permanent) and not has_doubted_reply(walk.job):
+        # The same message twice in a row fails a job. Vary it, so that the top gets a retry too.
         message = f"{error}, at the page where the check had stopped"
         return AskAgain(ArchiveUnavailable(message, reason=WaitReason.UNREADABLE))
-    if isinstance(error, Permanent) or at.job.wait_reason is WaitReason.TOP_ANSWERS:
-        return StartFromTop(at.checkpoint.restart())
-    is_first_failure = not at.job.error  # An open breaker counts no attempts.
+    if isinstance(error, Permanent) or walk.job.wait_reason is WaitReason.TOP_ANSWERS:
+        return StartFromTop(walk.checkpoint.restart())
+    is_first_failure = not walk.job.error  # An open breaker counts no attempts.
     if is_first_failure:
         return AskAgain(error)
-    kind = ArchiveThrottled if isinstance(error, ArchiveThrottled) else ArchiveUnavailable
-    return AskAgain(kind(str(error), retry_after=error.retry_after, reason=WaitReason.CURSOR_FAILS))
+    error_type = ArchiveThrottled if isinstance(error, ArchiveThrottled) else ArchiveUnavailable
+    return AskAgain(
+        error_type(str(error), retry_after=error.retry_after, reason=WaitReason.CURSOR_FAILS)
+    )

@@ -1,6 +1,8 @@
-"""Run a walk: page by page, each stored before the archive is asked for the next one.
+"""The main loop of a check's job: page through ("walk") a domain's ads in Google's ad archive.
 
-Prefetching would hide the write time, but a crash would repeat two requests.
+Workers call `run_job`. It requests a page, lets `decide_next_step` evaluate the response, and
+stores the page with a checkpoint before requesting the next. Prefetching would hide the write time,
+but a crash would then repeat two requests.
 """
 
 from collections.abc import Callable, Generator, Iterator
@@ -43,7 +45,7 @@ from ppcfetch.queue.lease import Lease
 from ppcfetch.queue.worker_ports import Run, until_answered
 
 MAX_BARREN_PAGES = 2
-"""Pages in a row that may bring no new ad, beyond those that show again what was found before."""
+"""How many consecutive pages may bring no new ad, beyond those explained by rereading."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,14 +53,14 @@ class Progress:
     """What one stored page changed."""
 
     job: Job
-    """As after the page."""
+    """The job's state after this page."""
     new: int
     """Ads of this page that were not stored before."""
     changed: int
     found: int
     """Ads that the fetch has found so far, each counted once."""
     barren: int
-    """Pages since the last one that brought an ad which the fetch had not found before."""
+    """The number of consecutive pages on which this check has found no further ad."""
 
     @property
     def ended(self) -> bool:
@@ -67,14 +69,14 @@ class Progress:
 
 
 class Pages(Protocol):
-    """The fenced write of archive pages."""
+    """Storage for archive pages, which accepts writes only under the job's current lease."""
 
     def write_page(self, lease: Lease, page: ArchivePage, checkpoint: Checkpoint) -> Progress:
-        """Store one archive page and its checkpoint, or nothing, in one transaction.
+        """Store one archive page and its checkpoint atomically.
 
-        lease.job must be as after its last stored page. If the checkpoint says that the walk has
-        ended, so does the job, and its fetch with it. Repeating a write whose answer was lost
-        stores nothing twice and returns the same progress.
+        `lease.job` must reflect the last stored page. If the checkpoint has `ended`, the job and
+        its check end too. Repeating a write whose result was lost stores nothing twice, and returns
+        the same progress.
         Raises: LeaseLost when the job has been leased again: stop, do not retry.
         """
         ...
@@ -94,94 +96,104 @@ def run_job(  # noqa: PLR0913 - all but one are named
     meter: Meter | None = None,
     read_history: Callable[[WalkTask], History] = lambda _task: History(),
 ) -> Iterator[Progress | None]:
-    """Walk a domain from the job's checkpoint to its end.
+    """Read and store a domain's ads, from the job's checkpoint to the end.
 
-    Yields the progress after each stored page, and None at other moments when it may be stopped
-    without losing work. patience is the longest wait in its thread; beyond it the job rests.
-    An archive without an end is read completely once it has brought as many ads as it counts.
-    The first read of a domain that has more than `ask_above` pages stops there.
-    With a `meter`, only that stops a walk, unless the task is to read the newest page.
-    With a `provider`, the walk saves searches as `billing.History` describes. Without one,
-    `read_history` tells whether an empty first page is surprising. With any source, it counts
-    the ads found so far, so that a walk which cannot catch up with the top of the list ends early.
+    Yields the progress after each stored page, and None at other moments when the run can safely be
+    stopped. A listing that never ends counts as complete if its reported total was found.
+
+    - `patience` is the longest wait in this thread; for longer waits the job is postponed.
+    - `ask_above` is the number of pages after which a domain's first check stops for consent.
+    - `meter` limits billed requests. It replaces all page limits except `is_newest_page`.
+    - `provider` is the paid service in use, if any; `billing` describes how searches are saved.
+    - `read_history` shows whether an empty first page is suspicious (without a provider). It also
+      counts the ads found, so that a walk that cannot keep up with the listing ends early.
+
     Raises: LeaseLost, Retryable, Permanent; `queue.outcome.decide` says what each means.
     """
     access = ArchiveAccess(archive, rate_limiter, clock, patience, gate, meter)
-    task, before = _task_of(run.lease.job)
-    most = None if meter else ask_above if task.is_unconfirmed else task.max_pages
-    most = 1 if task.is_newest_page else most
-    _require_consent(run.lease.job, before, most)  # The last run may have been killed.
+    task, before = _parse_job(run.lease.job)
+    max_pages = None if meter else ask_above if task.is_unconfirmed else task.max_pages
+    max_pages = 1 if task.is_newest_page else max_pages
+    _enforce_page_limit(run.lease.job, before, max_pages)  # The last run may have been killed.
     query = Query(task.domain, expects_ads=before.until is not None)
-    issuer = provider.name if provider else None
+    provider_name = provider.name if provider else None
     history = until_answered(run, clock, partial(provider.read_history, task)) if provider else None
     before = replace(before, is_old=True) if history and history.has_waited else before
     while True:
-        at = Position(run.lease.job, before, issuer, history, bool(task.domain.advertiser_id))
+        state = Position(
+            run.lease.job, before, provider_name, history, bool(task.domain.advertiser_id)
+        )
+        # A later pass (`lap`) rereads the first pages. The ad count decides when it gives up.
         if before.lap and before.lap_pages:
-            at = replace(at, found=until_answered(run, clock, lambda: read_history(task)).found)
-        reply = yield from _ask(run, query, at, access)
-        if is_empty(reply) and not provider:
-            at = replace(at, had_ads=until_answered(run, clock, lambda: read_history(task)).had_ads)
-        match decide_next_step(at, reply):
+            state = replace(
+                state, found=until_answered(run, clock, lambda: read_history(task)).found
+            )
+        response = yield from _send_request(run, query, state, access)
+        if is_empty(response) and not provider:
+            state = replace(
+                state, had_ads=until_answered(run, clock, lambda: read_history(task)).had_ads
+            )
+        match decide_next_step(state, response):
             case AskAgain(error) | Fail(error):
                 raise error
             case StartFromTop(top):
                 before = top
             case Store(page, after):
-                progress = _store(run, page, after, pages=pages, clock=clock)
+                progress = _store_page(run, page, after, pages=pages, clock=clock)
                 run.advanced(progress.job)
                 if progress.ended:
                     yield progress
                     return
-                if endless := _why_endless(before, after, progress):
-                    _require_all_ads(page, progress, endless)
+                if reason := _detect_endless_listing(before, after, progress):
+                    _require_all_ads(page, progress, reason)
                     return
-                _require_consent(progress.job, after, most)
+                _enforce_page_limit(progress.job, after, max_pages)
                 before = after
                 yield progress
 
 
-def _ask(
-    run: Run, query: Query, at: Position, access: ArchiveAccess
+def _send_request(
+    run: Run, query: Query, state: Position, access: ArchiveAccess
 ) -> Generator[None, None, Reply]:
     """Send the walk's next request with a permit; return the page, or how the request failed."""
-    if at.history:
-        query = at.history.query_for(query, at.job, at.checkpoint)
+    if state.history:
+        query = state.history.query_for(query, state.job, state.checkpoint)
     try:
-        if at.checkpoint.identifies:
+        if state.checkpoint.identifies:
             request = partial(access.archive.advertiser, query.domain.name)
-            known = yield from ask_archive(run, request, access=access)
-            return ArchivePage((), None, None, advertiser=known)
-        if at.probes_top:
-            fresh = replace(query, bypasses_cache=True)
-            return (yield from fetch_page(run, fresh, None, access=access))
-        return (yield from fetch_page(run, query, at.checkpoint.cursor, access=access))
+            advertiser = yield from ask_archive(run, request, access=access)
+            return ArchivePage((), None, None, advertiser=advertiser)
+        if state.probes_top:
+            uncached = replace(query, bypasses_cache=True)
+            return (yield from fetch_page(run, uncached, None, access=access))
+        return (yield from fetch_page(run, query, state.checkpoint.cursor, access=access))
     except NoPermit:
-        raise NoPermit(at.checkpoint.to_json()) from None  # a restart is no stored step
+        # Pass the checkpoint along, because a restart from the first page has not been stored yet.
+        raise NoPermit(state.checkpoint.to_json()) from None
     except (Permanent, ArchiveUnavailable, ArchiveThrottled) as failure:
         return failure
 
 
-def _task_of(job: Job) -> tuple[WalkTask, Checkpoint]:
-    """Return what to read, and from where. Raises: NotYet if only a newer release can tell."""
+def _parse_job(job: Job) -> tuple[WalkTask, Checkpoint]:
+    """Return a job's task and checkpoint. Raises: NotYet if a newer release has written them."""
     try:
         return WalkTask.from_json(job.task), Checkpoint.from_json(job.checkpoint)
-    except (InvalidDomain, KeyError, TypeError, ValueError) as unknown:
+    except (InvalidDomain, KeyError, TypeError, ValueError) as error:
         message = "written by a newer release: update the workers"
-        raise NotYet(message, retry_after=timedelta(minutes=1)) from unknown
+        raise NotYet(message, retry_after=timedelta(minutes=1)) from error
 
 
-def _store(
+def _store_page(
     run: Run, page: ArchivePage, checkpoint: Checkpoint, *, pages: Pages, clock: Clock
 ) -> Progress:
     return until_answered(run, clock, lambda: pages.write_page(run.lease, page, checkpoint))
 
 
-def _why_endless(before: Checkpoint, after: Checkpoint, progress: Progress) -> str:
-    """Return why the walk would never end, or nothing.
+def _detect_endless_listing(before: Checkpoint, after: Checkpoint, progress: Progress) -> str:
+    """Return the reason why the walk would never end, or "" if it is making progress.
 
-    A lap can show again what the walk had found before, so it may be as long as all pages up to the
-    last new ad. The database counts, because a run may end after each page.
+    A later pass can repeat earlier ads, so it may be as long as all pages up to the last new ad.
+    The counts come from the database, because a run may end after any page.
     """
     if before.is_cycle(after.cursor) and not after.is_repeat:
         return "the archive's cursors go in a circle"
@@ -190,15 +202,16 @@ def _why_endless(before: Checkpoint, after: Checkpoint, progress: Progress) -> s
     return ""
 
 
-def _require_consent(job: Job, at: Checkpoint, most: int | None) -> None:
-    """Stop a check that has had its pages, but not its end. Raises: NeedsConsent."""
-    has_more = at.cursor is not None and not at.lap and not at.is_repeat
-    if has_more and most is not None and job.pages >= most:
+def _enforce_page_limit(job: Job, checkpoint: Checkpoint, max_pages: int | None) -> None:
+    """Raise NeedsConsent if the job has read `max_pages` and its first pass is unfinished."""
+    has_more = checkpoint.cursor is not None and not checkpoint.lap and not checkpoint.is_repeat
+    if has_more and max_pages is not None and job.pages >= max_pages:
         message = "there are many more ads: the rest is read when somebody asks for it"
         raise NeedsConsent(message)
 
 
 def _require_all_ads(page: ArchivePage, progress: Progress, why_endless: str) -> None:
-    """Raise ArchiveChanged unless an endless list has brought as many ads as it counts."""
+    """Raise ArchiveChanged unless an endless listing has delivered its reported total of ads."""
     if page.total is None or progress.found < page.total.lower:
+        # Field "2" of the archive's response is the cursor.
         raise ArchiveChanged(f"{why_endless} after page {progress.job.pages}", field="2")

@@ -1,1 +1,1 @@
-"""Fetch rows, and those of the people who wait for them. Start at `fetches`."""
+"""PostgreSQL storage for checks, their requesters and their costs. Start at `fetches`."""

@@ -1,4 +1,9 @@
-"""A person agrees to pay for a check: the check gets its ceiling, and the person is its payer."""
+"""Let a user agree to pay for a check (one update of a domain's ads) that is running or stopped.
+
+Providers bill each request, or search, so a check stops at its ceiling: a limit on its searches.
+Agreeing sets a new ceiling and makes the user the payer, whose personal allowance of searches is
+charged. `fetches` calls this module while it handles a request.
+"""
 
 from dataclasses import dataclass
 
@@ -20,16 +25,16 @@ from ppcfetch.fetching.refresh.request import Request
 from ppcfetch.pool import Pool
 from ppcfetch.words import _, number
 
-_JOB = text("""
+_SELECT_JOB_SPENDING = text("""
 SELECT searches, max_searches, jobs.needs_consent, wait_reason,
     reason = 'schedule' AND payer IS NULL AS is_automatic
 FROM jobs JOIN fetches ON fetches.job_id = jobs.id WHERE jobs.id = :job
 """)
 
-_LOCK = text("SELECT FROM jobs WHERE id = :job FOR UPDATE")
+_LOCK_JOB = text("SELECT FROM jobs WHERE id = :job FOR UPDATE")
 
-# With `confirmed_by`, Stop takes the agreement back.
-_AGREE = text("""
+# If the task has the key `confirmed_by`, the Stop button revokes the agreement.
+_SET_PAYER = text("""
 UPDATE jobs SET payer = :payer, error = NULL, wait_reason = NULL,
     max_searches = coalesce(searches + CAST(:searches AS bigint), max_searches),
     task = CASE WHEN :is_revocable THEN task || '{"confirmed_by": []}' ELSE task END - 'newest_page'
@@ -39,23 +44,24 @@ WHERE id = :job
 
 @dataclass(frozen=True, slots=True)
 class Rest:
-    """What the rest of a running or stopped check costs, and whether a person may take it over."""
+    """The remaining cost of a running or stopped check, and whether a user may take it over."""
 
     price: Price
     searches_left: int
-    """Until the check stops at its ceiling."""
+    """The searches left before the check reaches its ceiling."""
     is_asking: bool
+    """Whether the check has stopped and needs consent to continue."""
     is_on_offer: bool
-    """Whether its present payer is the schedule, or has reached a limit."""
+    """Whether a user may take over: the schedule pays now, or the payer has reached a limit."""
     allowance: int | None
-    """How many of its searches the person could pay; None for all."""
+    """How many searches the user can pay for; None for no limit."""
 
 
 def read_rest(
     connection: Connection, quota: Quota, fetch: Fetch, *, user_id: int | None, per_day: int | None
 ) -> Rest | None:
-    """Return the rest of a check as a person sees it; None if its job is gone."""
-    job = connection.execute(_JOB, {"job": fetch.job_id}).one_or_none()
+    """Return a check's remaining cost, with the user's allowance; None if its job was deleted."""
+    job = connection.execute(_SELECT_JOB_SPENDING, {"job": fetch.job_id}).one_or_none()
     if job is None:
         return None
     price = read_price(connection, fetch.domain.name, WalkScope(), fetch)
@@ -70,28 +76,28 @@ def read_rest(
 
 
 def join_billed(connection: Connection, quota: Quota, request: Request, fetch: Fetch) -> bool:
-    """Let a request take over the cost of a running check if it may; return whether it joins.
+    """Return whether a request may join a running check, and transfer the cost if necessary.
 
-    Joining makes a check urgent, and so would take a scheduled one out of the automatic share.
-    Raises: BudgetUsed if the allowance is too small, for a person who has agreed or a program.
+    Joining makes a check urgent, so a scheduled check would leave the budget for automatic checks.
+    Raises: BudgetUsed if the allowance is too small and the user agreed, or a program is calling.
     """
-    connection.execute(_LOCK, {"job": fetch.job_id})
-    rest = read_rest(
+    connection.execute(_LOCK_JOB, {"job": fetch.job_id})
+    cost = read_rest(
         connection, quota, fetch, user_id=request.asked_by, per_day=request.pages_per_day
     )
-    if rest is None or not rest.is_on_offer:
+    if cost is None or not cost.is_on_offer:
         if request.gives_consent and fetch.job_id:
             add_consent(connection, fetch.job_id, request.asked_by)
         return True
-    price, accepted = rest.price, request.accepts
+    price, accepted = cost.price, request.accepts
     if accepted is None and request.gives_consent:
         accepted = price.ceiling
-    if rest.allowance is not None and rest.allowance < price.estimate:
-        # A person's page says why nothing happens. A program would take its request as stored.
+    if cost.allowance is not None and cost.allowance < price.estimate:
+        # The site explains why nothing happens, but a program would take silence for success.
         has_requested = is_requester(connection, fetch.id, request.asked_by)
         if accepted is None and (has_requested or not request.is_unattended):
             return False
-        raise _too_few(connection, request, rest.allowance)
+        raise _allowance_error(connection, request, cost.allowance)
     if accepted is None and price.needs_agreement and not request.is_unattended:
         return False
     keeps_ceiling = accepted is None and request.is_unattended
@@ -109,15 +115,15 @@ def agree(
     *,
     is_revocable: bool = True,
 ) -> None:
-    """Let a job use so many more searches, or else those that it has, at a person's cost."""
-    values = {"payer": str(user_id or "command"), "searches": searches}
-    connection.execute(_AGREE, {"job": job_id, "is_revocable": is_revocable, **values})
+    """Make a user the payer of a job, and allow it `searches` more; None keeps its ceiling."""
+    terms = {"payer": str(user_id or "command"), "searches": searches}
+    connection.execute(_SET_PAYER, {"job": job_id, "is_revocable": is_revocable, **terms})
     if is_revocable and job_id:
         add_consent(connection, job_id, user_id)
 
 
 def read_all(connection: Connection, quota: Quota | None, request: Request, fetch: Fetch) -> bool:
-    """Continue a stopped check at a person's cost; return False if it cannot be continued.
+    """Continue a stopped check at the user's cost; return False if it cannot be continued.
 
     Raises: BudgetUsed.
     """
@@ -125,22 +131,22 @@ def read_all(connection: Connection, quota: Quota | None, request: Request, fetc
     searches = pages = None
     if quota is None:
         keep_budget(connection, user_id, per_day)
-        # One's own look-up counts with at most a quarter of the allowance, however far it reads.
-        is_own_look_up = fetch.reason is FetchReason.PERSON and fetch.asked_by == user_id
-        pages_left = None if is_own_look_up else checks_left(connection, user_id, per_day)
+        # A check that the user started counts as at most a quarter of their allowance anyway.
+        is_own_check = fetch.reason is FetchReason.PERSON and fetch.asked_by == user_id
+        pages_left = None if is_own_check else checks_left(connection, user_id, per_day)
         if pages_left is not None:
             pages = max(pages_left, 1)
-    elif rest := read_rest(connection, quota, fetch, user_id=user_id, per_day=per_day):
-        if rest.allowance == 0:
-            raise _too_few(connection, request, 0)
-        searches = rest.price.allowed(request.accepts or rest.price.ceiling)
-    how = Continuation(Pool.INTERACTIVE, request.requester, pages=pages)
-    if (job_id := continue_check(connection, fetch, how)) is not None:
+    elif cost := read_rest(connection, quota, fetch, user_id=user_id, per_day=per_day):
+        if cost.allowance == 0:
+            raise _allowance_error(connection, request, 0)
+        searches = cost.price.allowed(request.accepts or cost.price.ceiling)
+    continuation = Continuation(Pool.INTERACTIVE, request.requester, pages=pages)
+    if (job_id := continue_check(connection, fetch, continuation)) is not None:
         agree(connection, job_id, user_id, searches)
     return job_id is not None
 
 
-def _too_few(connection: Connection, request: Request, allowance: int) -> BudgetUsed:
-    words = _("Your allowance has {} searches left, too few for this check.")
+def _allowance_error(connection: Connection, request: Request, allowance: int) -> BudgetUsed:
+    template = _("Your allowance has {} searches left, too few for this check.")
     next_check = describe_next_check(connection, request.asked_by, request.pages_per_day)
-    return BudgetUsed(f"{words.format(number(allowance))} {next_check}".rstrip())
+    return BudgetUsed(f"{template.format(number(allowance))} {next_check}".rstrip())

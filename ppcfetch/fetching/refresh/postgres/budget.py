@@ -1,8 +1,11 @@
-"""A person's limits: the pages of the archive in a day, and the checks at once.
+"""Enforce each user's limits on checks (updates of a domain's ads): daily pages and concurrency.
 
-The daily allowance is a sum of charges. A charge is the pages of one check or other search, and
-counts for 24 hours from its request. Where searches are not billed, a look-up is charged with at
-most a quarter of the allowance: with 200 pages a day, a look-up of 251 pages counts as 50.
+The daily allowance is the number of ad archive pages that a user may have read, such as 200. Each
+check or other search is a charge, which counts for 24 hours from its request.
+
+A look-up is a check that a user starts and waits for. Unless a provider bills the searches, it is
+charged at most a quarter of the allowance: with 200 pages a day, 251 pages count as 50. A promoted
+check is a background check that was moved to the interactive pool for a user.
 """
 
 from collections.abc import Iterable
@@ -15,19 +18,21 @@ from ppcfetch.fetching.refresh.postgres.spending import LIMIT_CODES
 from ppcfetch.fetching.refresh.request import TooManyActive
 from ppcfetch.words import _, moment, plural
 
-# The most that one look-up is charged with. It is null for no limit, which `least` ignores.
-_LOOK_UP_LIMIT = """(
+# The maximum charge for one look-up. It is null for no limit, which `least` ignores.
+_LOOK_UP_CAP = """(
     SELECT greatest(CAST({per_day} AS bigint) / 4, 1)
     WHERE CAST({per_day} AS bigint) IS NOT NULL AND NOT EXISTS (SELECT FROM quota)
 )"""
 
-# One row for each charge: the person's checks (active ones however old), name searches, look-ups of
-# countries and platforms, and checks of others that the person has promoted. A promoted check
-# counts with at most 20 pages, because the person cannot stop the rest. A check that has been
-# handed over is split between two people; see `handover.py`. OFFSET 0 keeps jobs on their index.
-_CHARGES = f"""
+# One row for each charge of a user. The four parts of the union are:
+# 1. the user's checks, including active checks of any age;
+# 2. searches for advertisers by name;
+# 3. searches by country or platform;
+# 4. others' checks that the user promoted: at most 20 pages, as the user cannot stop them.
+# A `handover` splits a check between two users; see `handover.py`. OFFSET 0 forces index lookups.
+_CHARGES_SQL = f"""
 SELECT asked_at AS charged_at, state = 'active' AND handover.pages IS NULL AS is_active,
-    least(own.pages, handover.pages, CASE WHEN reason = 'person' THEN {_LOOK_UP_LIMIT} END) AS pages
+    least(own.pages, handover.pages, CASE WHEN reason = 'person' THEN {_LOOK_UP_CAP} END) AS pages
 FROM fetches AS own
 LEFT JOIN LATERAL (
     SELECT CAST(task -> 'handover' ->> 'pages' AS bigint) AS pages
@@ -45,7 +50,7 @@ WHERE looked.kind = 'countries'
 UNION ALL
 SELECT promoted.promoted_at, false, least(
     greatest(coalesce(promoted.pages - handover.pages, least(promoted.pages, 20)), 1),
-    {_LOOK_UP_LIMIT}
+    {_LOOK_UP_CAP}
 )
 FROM fetches AS promoted
 LEFT JOIN LATERAL (
@@ -58,16 +63,16 @@ WHERE promoted.promoted_by = {{person}} AND promoted.promoted_at > now() - inter
     AND promoted.asked_by IS DISTINCT FROM promoted.promoted_by
 """  # noqa: S608 -- our own text
 
-_TODAYS_CHARGES = text(f"""
-SELECT charged_at, pages FROM ({_CHARGES.format(person=":user", per_day=":per_day")}) charges
+_SELECT_CHARGES = text(f"""
+SELECT charged_at, pages FROM ({_CHARGES_SQL.format(person=":user", per_day=":per_day")}) charges
 WHERE pages > 0 AND charged_at > now() - interval '1 day'
 """)  # noqa: S608 -- our own text
 
-_TODAYS_PAGES = text(f"""
-SELECT CAST(coalesce(sum(pages), 0) AS bigint) FROM ({_TODAYS_CHARGES.text}) today
+_SUM_CHARGES = text(f"""
+SELECT CAST(coalesce(sum(pages), 0) AS bigint) FROM ({_SELECT_CHARGES.text}) today
 """)  # noqa: S608 -- our own text
 
-_TODAYS_BILLED_SEARCHES = text("""
+_SELECT_BILLED_SEARCHES = text("""
 SELECT sent_at, searches FROM spending
 WHERE user_id = :user AND sent_at BETWEEN now() - interval '1 day' AND now()
     AND EXISTS (SELECT FROM quota)
@@ -77,14 +82,14 @@ _WAITS_FOR_OTHER_PAYER = """(
     wait_reason = ANY(CAST(:limits AS text[])) AND coalesce(payer, CAST(asked_by AS text)) <> :payer
 )"""
 
-_CHECK_WAITS_FOR_OTHER_PAYER = text(f"""
+_SELECT_WAITS_FOR_OTHER_PAYER = text(f"""
 SELECT {_WAITS_FOR_OTHER_PAYER} FROM fetches JOIN jobs ON jobs.id = job_id WHERE fetches.id = :fetch
 """)  # noqa: S608 -- our own text
 
-# A check that the person has withdrawn from no longer counts here, but its pages count for the day.
-# A promoted check goes on for its list or import, so it counts while it keeps its better place.
-# A check that waits for another payer's limit does not count: the person cannot end that wait.
-_ACTIVE_CHECKS = text(f"""
+# A check that the user has withdrawn from does not count here, though its pages are still charged.
+# A promoted check continues for its list or import, so it counts while in the interactive pool.
+# A check blocked by another paying user's limit does not count: this user cannot end that wait.
+_COUNT_ACTIVE_CHECKS = text(f"""
 WITH requested AS (
     SELECT fetch_id FROM followers WHERE user_id = :user
 ), candidates AS (
@@ -101,7 +106,7 @@ WHERE fetches.state = 'active'
 
 
 class BudgetUsed(NotAllowedNow):
-    """The person has had all pages of the day read."""
+    """The user's allowance is used up, or too small for the request."""
 
 
 def pages_read(connection: Connection, user_id: int, per_day: int | None = None) -> int:
@@ -109,26 +114,26 @@ def pages_read(connection: Connection, user_id: int, per_day: int | None = None)
 
     Without `per_day`, every look-up counts in full.
     """
-    values = {"user": user_id, "per_day": per_day}
-    pages: int = connection.execute(_TODAYS_PAGES, values).scalar_one()
+    parameters = {"user": user_id, "per_day": per_day}
+    pages: int = connection.execute(_SUM_CHARGES, parameters).scalar_one()
     return pages
 
 
 def pages_used(person: str, per_day: str = "NULL") -> str:
-    """Return a query of a person's `active` checks, and the `pages` that count against the budget.
+    """Return SQL that selects a user's number of `active` checks and of charged `pages`.
 
-    The arguments are SQL for the person's ID and daily allowance. A check that has not begun counts
-    as the one page that it needs at least.
+    The arguments are SQL expressions for the user's ID and daily allowance. A check that has not
+    begun counts as one page, its minimum.
     """
     return f"""
     SELECT count(*) FILTER (WHERE is_active) AS active,
         CAST(coalesce(sum(greatest(pages, CAST(is_active AS int))), 0) AS bigint) AS pages
-    FROM ({_CHARGES.format(person=person, per_day=per_day)}) charges
+    FROM ({_CHARGES_SQL.format(person=person, per_day=per_day)}) charges
     """  # noqa: S608 -- our own text
 
 
 def checks_left(connection: Connection, user_id: int | None, most: int | None) -> int | None:
-    """Return how many more checks fit into a person's budget, None without a limit."""
+    """Return how many more one-page checks fit the daily allowance `most`; None if unlimited."""
     if user_id is None or most is None:
         return None
     statement = text(pages_used(":user", ":per_day"))
@@ -137,7 +142,7 @@ def checks_left(connection: Connection, user_id: int | None, most: int | None) -
 
 
 def keep_budget(connection: Connection, user_id: int | None, most: int | None) -> None:
-    """Raise BudgetUsed if a person has no pages left; checks under way may still exceed it."""
+    """Raise BudgetUsed if the daily allowance `most` is used up. Running checks may exceed it."""
     if refusal := describe_used_allowance(connection, user_id, most):
         raise BudgetUsed(refusal)
 
@@ -145,29 +150,29 @@ def keep_budget(connection: Connection, user_id: int | None, most: int | None) -
 def describe_used_allowance(
     connection: Connection, user_id: int | None, per_day: int | None
 ) -> str:
-    """Say that a person has no pages left, and until when. Empty if they have some."""
+    """Return a message that the user's allowance is used up, and until when; "" if it is not."""
     if user_id is None or per_day is None or pages_read(connection, user_id, per_day) < per_day:
         return ""
-    used = plural(
+    message = plural(
         per_day,
         "You have used {} page of the archive in 24 hours, the maximum.",
         "You have used {} pages of the archive in 24 hours, the maximum.",
     )
-    return f"{used} {describe_next_check(connection, user_id, per_day)}".rstrip()
+    return f"{message} {describe_next_check(connection, user_id, per_day)}".rstrip()
 
 
 def describe_next_check(connection: Connection, user_id: int | None, per_day: int | None) -> str:
-    """Say when a person's daily allowance has room again. Empty if it has room now.
+    """Return a sentence on when the allowance permits the next check; "" if it does now.
 
-    At a provider, the billed searches must fit into the allowance as well as the pages. Checks that
-    are still running can make the time later.
+    With a provider, both the billed searches and the pages must fit the allowance. Checks that are
+    still running can make the time later.
     """
     if user_id is None or per_day is None:
         return ""
-    values = {"user": user_id, "per_day": per_day}
+    parameters = {"user": user_id, "per_day": per_day}
     times = [
-        _used_up_until(connection.execute(charges, values), per_day)
-        for charges in (_TODAYS_CHARGES, _TODAYS_BILLED_SEARCHES)
+        _used_up_until(connection.execute(statement, parameters), per_day)
+        for statement in (_SELECT_CHARGES, _SELECT_BILLED_SEARCHES)
     ]
     until = max(filter(None, times), default=None)
     if until is None:
@@ -177,7 +182,7 @@ def describe_next_check(connection: Connection, user_id: int | None, per_day: in
 
 
 def _used_up_until(charges: Iterable[tuple[datetime, int]], per_day: int) -> datetime | None:
-    """Return when enough charges have expired to leave room; None if there is room now."""
+    """Return when the unexpired charges fall below `per_day`; None if they already have."""
     total = 0
     for charged_at, amount in sorted(charges, reverse=True):
         total += amount
@@ -187,23 +192,26 @@ def _used_up_until(charges: Iterable[tuple[datetime, int]], per_day: int) -> dat
 
 
 def waits_for_other_payer(connection: Connection, fetch_id: int, user_id: int) -> bool:
-    """Return whether a check waits for a limit of a payer other than this person."""
-    values = {"fetch": fetch_id, "payer": str(user_id), "limits": LIMIT_CODES}
-    return bool(connection.scalar(_CHECK_WAITS_FOR_OTHER_PAYER, values))
+    """Return whether a check is blocked by the spending limit of a different user."""
+    parameters = {"fetch": fetch_id, "payer": str(user_id), "limits": LIMIT_CODES}
+    return bool(connection.scalar(_SELECT_WAITS_FOR_OTHER_PAYER, parameters))
 
 
 def limit_reached(
     connection: Connection, user_id: int | None, at_once: int | None, pages_per_day: int | None
 ) -> NotAllowedNow | None:
-    """Return why a person may not start another interactive check now; None if they may."""
+    """Return the error that bars a user from starting another interactive check, or None.
+
+    `at_once` is the limit of concurrent checks.
+    """
     try:
         keep_budget(connection, user_id, pages_per_day)
-    except BudgetUsed as used:
-        return used
+    except BudgetUsed as error:
+        return error
     if at_once is None or user_id is None:
         return None
-    values = {"user": user_id, "payer": str(user_id), "limits": LIMIT_CODES}
-    if (active := connection.execute(_ACTIVE_CHECKS, values).scalar_one()) < at_once:
+    parameters = {"user": user_id, "payer": str(user_id), "limits": LIMIT_CODES}
+    if (active := connection.execute(_COUNT_ACTIVE_CHECKS, parameters).scalar_one()) < at_once:
         return None
     return TooManyActive(
         plural(

@@ -1,4 +1,9 @@
-"""Request many domains in one transaction, by the rules of `request`."""
+"""Create checks for many domains in one transaction, for imports, domain lists and the schedule.
+
+A check (a `Fetch`) is one update of a domain's ads. As with a single request, a fresh (recently
+checked) domain is skipped, and an active check is joined rather than duplicated. A check's ceiling
+is the most billed searches that it may use. A watcher is a user who has a domain checked regularly.
+"""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
@@ -27,7 +32,9 @@ from ppcfetch.queue.postgres.admission import admit_committed
 from ppcfetch.queue.postgres.kinds import put
 from ppcfetch.words import _, number
 
-_STORED = text("SELECT domain FROM domains WHERE domain = ANY(CAST(:domains AS text[]))")
+_SELECT_STORED_DOMAINS = text(
+    "SELECT domain FROM domains WHERE domain = ANY(CAST(:domains AS text[]))"
+)
 
 _ADD_DOMAINS = text("""
 INSERT INTO domains (domain, title)
@@ -36,18 +43,18 @@ ORDER BY domain
 ON CONFLICT (domain) DO NOTHING
 """)
 
-# Waits for the pruner: a domain that it deletes meanwhile has to be added again.
-_KEEP_DOMAINS = text("""
+# Waits for any concurrent pruning of domains. A domain deleted meanwhile must be added again.
+_LOCK_DOMAINS = text("""
 SELECT kept.domain FROM unnest(CAST(:domains AS text[])) AS asked (domain)
 CROSS JOIN LATERAL (
     SELECT domain FROM domains WHERE domains.domain = asked.domain OFFSET 0 FOR KEY SHARE
 ) kept
 """)
 
-# Active ones first: a domain that is being fetched is not fresh, whatever its marks say. Each
-# domain is looked up separately (OFFSET 0): a list grows the tables while it is read, and a plan
-# that reads whole tables costs each batch more than the one before.
-_STATES = text(f"""
+# One row per domain: the ID of its active check, and whether it is fresh. Active takes precedence.
+# OFFSET 0 forces one lookup per domain: an import grows the tables, so with table scans each batch
+# would be slower than the last.
+_SELECT_STATES = text(f"""
 SELECT asked.domain, active.id AS active,
     (known.checked_at > clock_timestamp() - CAST(:window AS interval)
         AND NOT known.checked_at {IN_THE_FUTURE}) IS true AS fresh
@@ -66,13 +73,13 @@ LEFT JOIN LATERAL (
 ) known ON true
 """)  # noqa: S608 -- our own text
 
-_ASKING = text(
+_COUNT_STOPPED = text(
     "SELECT count(*) FROM fetches WHERE id = ANY(CAST(:ids AS bigint[])) AND needs_consent"
 )
 
-# A check that two people want waits in the shorter of their lines, so neither can hold it back.
-# Finding the front of a line may read all of that line, so it is done once and not for each job.
-_TAKE_OVER = text("""
+# Moves shared jobs into :requester's queue if they start sooner there, so that neither requester
+# can delay the other. Finding a queue's front may scan the whole queue, so `fronts` does it once.
+_MOVE_JOBS_AHEAD = text("""
 WITH own AS MATERIALIZED (
     SELECT next_turn('bulk', :requester, 0) AS turn, count(*) AS jobs FROM jobs
     WHERE pool = 'bulk' AND requester = :requester AND state IN ('queued', 'running')
@@ -97,8 +104,8 @@ WITH own AS MATERIALIZED (
 UPDATE jobs SET requester = :requester, turn = moved.turn FROM moved WHERE jobs.id = moved.id
 """)
 
-# If someone else requests the same domain at this moment, no fetch is added for it.
-# Jobs take their turns in the order of their IDs, but rows are locked in the order of domains.
+# Inserts one check per domain, unless a concurrent request has just done so. Job IDs decide the
+# queue order, so rivals are numbered last; rows are still locked in the order of their domains.
 _ADD_FETCHES = text("""
 WITH numbered AS MATERIALIZED (
     SELECT *, nextval('jobs_id_seq') AS job_id
@@ -117,39 +124,39 @@ ON CONFLICT (domain) WHERE state = 'active' DO NOTHING
 RETURNING id, job_id, domain, until
 """)
 
-_CHARGE = text("UPDATE jobs SET payer = :payer WHERE id = ANY(CAST(:ids AS bigint[]))")
+_SET_PAYER = text("UPDATE jobs SET payer = :payer WHERE id = ANY(CAST(:ids AS bigint[]))")
 
 
 @dataclass(frozen=True, slots=True)
 class BulkRequest:
-    """What is wanted of every domain."""
+    """The options for all checks of a bulk request, passed to functions as `wish`."""
 
     reason: FetchReason
     window: timedelta
-    """How old a domain may be to count as fresh."""
+    """A domain counts as fresh if its last complete check is younger than this."""
     requester: str
-    """Whose turn the fetches take: that of a person, or of an imported file."""
+    """The name under which the jobs are queued, such as `lists:7` or `import:3fa9`."""
     reach: WalkScope = field(default_factory=WalkScope)
     asked_by: int | None = None
-    """The number of a user."""
+    """The ID of the requesting user."""
     pages_per_day: int | None = None
-    """The most pages that the user's fetches may read, None for no limit."""
+    """The user's daily allowance of archive pages; None for no limit."""
     is_paced: bool = False
-    """Whether the fetches count against the share of the pace that watches get."""
+    """Whether the checks count against the part of the request rate that watchers get."""
     is_unattended: bool = True
-    """Whether a program requests them, so that nobody can be shown a price."""
+    """Whether the request comes from a program, so that no user can be shown the cost."""
     is_accepted: bool = False
-    """Whether the person has been shown the sum of their ceilings."""
+    """Whether the user has been shown the sum of the checks' ceilings."""
     postpones_full: bool = False
-    """Whether they are short in place of the full checks that are due."""
+    """Whether to read only recent ads, although full checks are due."""
     payer: int | None = None
-    """Whose allowance pays for those above an ordinary look-up, in place of `asked_by`."""
+    """The user who is charged, instead of `asked_by`, for checks above the default ceiling."""
     ceilings: Mapping[DomainName, int] = field(default_factory=dict, hash=False)
-    """The searches that the schedule allows each check out of a watcher's share."""
+    """The ceilings that the schedule has set for these domains, out of the watcher's budget."""
     newest_page_only: frozenset[DomainName] = frozenset()
     """The domains whose checks stop after their first page."""
     rivals: frozenset[DomainName] = frozenset()
-    """The rivals of a list, which are queued after its clients."""
+    """The domains marked as rivals in a list. They are queued after the list's client domains."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -160,81 +167,85 @@ class BulkResult:
     active: int
     jobs: tuple[tuple[int, Pool], ...] = ()
     asking: int = 0
-    """How many of those have just stopped at their ceiling. Only `look` counts them."""
+    """How many of the `active` checks have just stopped at their ceiling. Only `look` sets this."""
 
 
 class PostgresImports:
-    """Requests for many domains, each given once."""
+    """Stores bulk requests. The domains passed to a method must be distinct."""
 
     def __init__(self, engine: Engine, window: int) -> None:
         self._engine = engine
         self._window = window
 
     def ask(self, domains: Sequence[DomainName], wish: BulkRequest) -> BulkResult:
-        """Make a fetch with its job for each domain that is neither fresh nor active.
+        """Create a check and its job for each domain that is neither fresh nor active.
 
-        Raises: BudgetUsed, after those were made that fit into the budget.
+        Raises: BudgetUsed, after committing the checks that fit the user's allowance.
         """
         with translated(), self._engine.begin() as connection:
-            fresh, active, needed = _sorted_out(connection, domains, wish)
+            fresh, active, needed = _classify(connection, domains, wish)
             if active:
                 party = party_of(wish.requester)
-                # A withdrawal may end a check until it is locked, so look again afterwards.
+                # A check can be cancelled until it is locked, so classify again after locking.
                 keep_from_joining(connection, _not_yet_joined(connection, active, party))
-                fresh, active, needed = _sorted_out(connection, domains, wish)
+                fresh, active, needed = _classify(connection, domains, wish)
                 joined = _not_yet_joined(connection, active, party)
                 note_allowance(connection, joined, wish.pages_per_day)
                 add_party(connection, joined, party)
-                connection.execute(_TAKE_OVER, {"ids": active, "requester": wish.requester})
+                connection.execute(_MOVE_JOBS_AHEAD, {"ids": active, "requester": wish.requester})
             if needed:
                 keep_budget(connection, wish.asked_by, wish.pages_per_day)
-            fitting = needed[: checks_left(connection, wish.asked_by, wish.pages_per_day)]
-            made = _make(connection, fitting, wish) if fitting else 0
-        if len(fitting) < len(needed):
+            affordable = needed[: checks_left(connection, wish.asked_by, wish.pages_per_day)]
+            created = _create_checks(connection, affordable, wish) if affordable else 0
+        if len(affordable) < len(needed):
             sentence = _(
                 "Not all domains are being checked: your checks may read {} pages of the archive"
                 " in 24 hours. Please check the rest later."
             )
             raise BudgetUsed(sentence.format(number(wish.pages_per_day)))
         jobs = admit_committed(self._engine, self._window)
-        return BulkResult(fresh, len(active) + len(needed) - made, jobs)
+        return BulkResult(fresh, len(active) + len(needed) - created, jobs)
 
     def look(self, domains: Sequence[DomainName], wish: BulkRequest) -> BulkResult:
-        """Return what asking would find, and change nothing."""
+        """Count the fresh and active domains as `ask` would, without changing anything."""
         with translated(), self._engine.connect() as connection:
-            fresh, active, _needed = _sorted_out(connection, domains, wish)
-            asking = connection.execute(_ASKING, {"ids": active}).scalar_one()
-        return BulkResult(fresh, len(active), asking=asking)
+            fresh, active, _needed = _classify(connection, domains, wish)
+            stopped_count = connection.execute(_COUNT_STOPPED, {"ids": active}).scalar_one()
+        return BulkResult(fresh, len(active), asking=stopped_count)
 
     def resume(self, fetch: Fetch, user_id: int, wish: BulkRequest) -> BulkResult:
         """Continue a stopped check for a watcher, as far as its entry in `ceilings` allows."""
-        most = wish.ceilings[fetch.domain]
-        rest = Continuation(POOLS[wish.reason], wish.requester, searches=most, pages=most)
+        limit = wish.ceilings[fetch.domain]
+        options = Continuation(POOLS[wish.reason], wish.requester, searches=limit, pages=limit)
         with translated(), self._engine.begin() as connection:
-            goes_on = continue_for_watcher(connection, fetch, rest, user_id, is_paced=wish.is_paced)
-        return BulkResult(0, int(not goes_on), admit_committed(self._engine, self._window))
+            resumed = continue_for_watcher(
+                connection, fetch, options, user_id, is_paced=wish.is_paced
+            )
+        return BulkResult(0, int(not resumed), admit_committed(self._engine, self._window))
 
     def give_up(self, fetch: Fetch) -> None:
-        """End a check that waits for its payer's limit, so that a new one can take its place."""
+        """End a check that is blocked by its payer's limit, so that a new check can replace it."""
         with translated(), self._engine.begin() as connection:
             stop_if_waiting(connection, fetch)
 
     def stored(self, domains: Sequence[DomainName]) -> set[DomainName]:
-        """Return those of the domains that have been looked up before."""
+        """Return the given domains that are already in the database."""
         with translated(), self._engine.connect() as connection:
-            names = connection.scalars(_STORED, {"domains": [one.name for one in domains]})
+            names = connection.scalars(
+                _SELECT_STORED_DOMAINS, {"domains": [domain.name for domain in domains]}
+            )
             return set(map(DomainName, names))
 
 
-def _sorted_out(
-    connection: Connection, domains: Sequence[DomainName], wish: BulkRequest
+def _classify(
+    connection: Connection, domains: Sequence[DomainName], request: BulkRequest
 ) -> tuple[int, list[int], list[str]]:
-    """Return how many domains are fresh, the active fetches, and the names of all others.
+    """Return (number of fresh domains, IDs of active checks, names of domains needing a check).
 
-    A check that has just stopped at its ceiling counts as active, unless the schedule asks.
+    A check that has just stopped at its ceiling counts as active, except for the schedule.
     """
-    asked = {"domains": [one.name for one in domains], "window": wish.window}
-    rows = connection.execute(_STATES, {**asked, "reason": str(wish.reason)}).all()
+    parameters = {"domains": [domain.name for domain in domains], "window": request.window}
+    rows = connection.execute(_SELECT_STATES, {**parameters, "reason": str(request.reason)}).all()
     active = [row.active for row in rows if row.active is not None]
     needed = [row.domain for row in rows if row.active is None and not row.fresh]
     return len(rows) - len(active) - len(needed), active, needed
@@ -245,42 +256,43 @@ def _not_yet_joined(connection: Connection, fetch_ids: Sequence[int], party: str
     return [check.fetch_id for check in checks if party not in check]
 
 
-def _make(connection: Connection, domains: Sequence[str], wish: BulkRequest) -> int:
-    added = {"domains": domains, "titles": [DomainName(domain).title for domain in domains]}
-    connection.execute(_ADD_DOMAINS, added)
-    if len(connection.execute(_KEEP_DOMAINS, {"domains": domains}).all()) < len(domains):
-        connection.execute(_ADD_DOMAINS, added)
+def _create_checks(connection: Connection, domains: Sequence[str], request: BulkRequest) -> int:
+    """Insert the domains, their checks and their jobs; return the number of checks created."""
+    domain_rows = {"domains": domains, "titles": [DomainName(domain).title for domain in domains]}
+    connection.execute(_ADD_DOMAINS, domain_rows)
+    if len(connection.execute(_LOCK_DOMAINS, {"domains": domains}).all()) < len(domains):
+        connection.execute(_ADD_DOMAINS, domain_rows)
     sizes = read_sizes(connection, domains)
-    price_of = price_short_check if wish.postpones_full else price_check
-    prices = {domain: price_of(size, wish.reach) for domain, size in sizes.items()}
-    values = {
+    price_of = price_short_check if request.postpones_full else price_check
+    prices = {domain: price_of(size, request.reach) for domain, size in sizes.items()}
+    parameters = {
         "domains": list(prices),
-        "rivals": [domain for domain in prices if DomainName(domain) in wish.rivals],
+        "rivals": [domain for domain in prices if DomainName(domain) in request.rivals],
         "kinds": [str(price.kind) for price in prices.values()],
         "ends": [price.until for price in prices.values()],
-        "reason": str(wish.reason),
-        "user": wish.asked_by,
-        "is_paced": wish.is_paced,
-        "postpones_full": wish.postpones_full,
+        "reason": str(request.reason),
+        "user": request.asked_by,
+        "is_paced": request.is_paced,
+        "postpones_full": request.postpones_full,
     }
-    jobs, large = [], []
-    for row in connection.execute(_ADD_FETCHES, values).all():
+    jobs, costly_job_ids = [], []
+    for row in connection.execute(_ADD_FETCHES, parameters).all():
         price, is_first = prices[row.domain], sizes[row.domain].checked_at is None
-        accepted = price.ceiling if wish.is_accepted else None
-        most = price.allowed(accepted, is_unattended=wish.is_unattended)
-        most = wish.ceilings.get(DomainName(row.domain), most)
+        accepted = price.ceiling if request.is_accepted else None
+        limit = price.allowed(accepted, is_unattended=request.is_unattended)
+        limit = request.ceilings.get(DomainName(row.domain), limit)
         job = walk_job(
             row,
-            POOLS[wish.reason],
-            wish.requester,
+            POOLS[request.reason],
+            request.requester,
             is_first=is_first,
-            max_searches=most,
-            is_newest_page=DomainName(row.domain) in wish.newest_page_only,
+            max_searches=limit,
+            is_newest_page=DomainName(row.domain) in request.newest_page_only,
         )
         jobs.append(job)
-        if price.needs_agreement and most > price.ordinary:
-            large.append(row.job_id)
+        if price.needs_agreement and limit > price.ordinary:
+            costly_job_ids.append(row.job_id)
     put(connection, jobs)
-    if large and wish.payer:
-        connection.execute(_CHARGE, {"ids": large, "payer": str(wish.payer)})
+    if costly_job_ids and request.payer:
+        connection.execute(_SET_PAYER, {"ids": costly_job_ids, "payer": str(request.payer)})
     return len(jobs)

@@ -1,8 +1,8 @@
-"""Continue a check that has ended at its ceiling: a new job takes the old job's checkpoint.
+"""Continue a check (one update of a domain's ads) that stopped at its ceiling, or spending limit.
 
-The check keeps its number, so that the ads which it has found count as found. If the source no
-longer accepts the cursor, the walk begins again at the top, as after any rejected cursor.
-A check of the newest ads of a domain that has never been read whole becomes its full check.
+A new job resumes from the old job's checkpoint. The check keeps its ID, so the ads found so far
+still count. If the page cursor has expired, the job restarts from the first page. A short check
+(newest ads only) of a domain that has never had a complete check is widened to a full check.
 """
 
 from dataclasses import dataclass
@@ -17,10 +17,11 @@ from ppcfetch.pool import Pool
 from ppcfetch.queue.job import NewJob
 from ppcfetch.queue.postgres.kinds import put
 
-# Whoever adds a fetch holds a share of this lock, so none is added until the transaction ends.
+# Adding a check takes a shared lock on this row, so none is added until the transaction ends.
 _LOCK_DOMAIN = text("SELECT FROM domains WHERE domain = :domain FOR UPDATE")
 
-_STOPPED_JOB = text("""
+# After a long stop, dropping `leaves_top` from the checkpoint makes the job reread the first pages.
+_SELECT_STOPPED_JOB = text("""
 SELECT jobs.pages, jobs.searches, task -> 'handover' AS handover,
     CASE WHEN stopped.finished_at > clock_timestamp() - CAST(:same_top AS interval)
         THEN checkpoint ELSE checkpoint - 'leaves_top' END AS checkpoint,
@@ -28,7 +29,7 @@ SELECT jobs.pages, jobs.searches, task -> 'handover' AS handover,
 FROM stopped_checks stopped JOIN jobs ON jobs.id = stopped.job_id WHERE stopped.id = :fetch
 """)
 
-_REOPEN = text("""
+_REOPEN_FETCH = text("""
 UPDATE fetches SET state = 'active', needs_consent = false, finished_at = NULL, error = NULL,
     job_id = nextval('jobs_id_seq'), kind = CASE WHEN :is_widened THEN 'full' ELSE kind END,
     until = CASE WHEN NOT :is_widened THEN until END,
@@ -36,14 +37,15 @@ UPDATE fetches SET state = 'active', needs_consent = false, finished_at = NULL, 
 WHERE id = :fetch RETURNING job_id
 """)
 
-# Searches beyond the ordinary ones of a check count against an allowance, in whichever job.
-_CARRY_OVER = text("UPDATE jobs SET pages = :pages, searches = :searches WHERE id = :job")
+# Searches beyond the default ceiling count against an allowance, summed over all jobs of the check.
+_COPY_COUNTS = text("UPDATE jobs SET pages = :pages, searches = :searches WHERE id = :job")
 
-_AT_LIMIT = text("""
+_LOCK_JOB_AT_LIMIT = text("""
 SELECT true FROM jobs
 WHERE id = :job AND state = 'queued' AND wait_reason = ANY(CAST(:limits AS text[])) FOR UPDATE
 """)
 
+# Turns the check into a scheduled check that is charged entirely to :user, and drops its followers.
 _CHARGE_WATCHER = text("""
 WITH noted AS (
     UPDATE domains SET continued_at = now() WHERE domain = :domain
@@ -60,26 +62,26 @@ WHERE id = :fetch
 
 @dataclass(frozen=True, slots=True)
 class Continuation:
-    """In whose turn the rest of a check is read, and how far; None for no limit."""
+    """Where the new job is queued, and how much more it may read. None means no limit."""
 
     pool: Pool
     requester: str
     searches: int | None = None
-    """At a provider."""
+    """The limit that applies if a provider bills the requests."""
     pages: int | None = None
-    """At any other source."""
+    """The limit that applies if requests are free."""
 
 
 def continue_check(connection: Connection, fetch: Fetch, rest: Continuation) -> int | None:
-    """Make a stopped check active again; return its new job, or None if it cannot be continued."""
+    """Reactivate a stopped check; return its new job's ID, or None if it cannot be continued."""
     connection.execute(_LOCK_DOMAIN, {"domain": fetch.domain.name})
-    values = {"fetch": fetch.id, "same_top": SAME_TOP}
-    if (old := connection.execute(_STOPPED_JOB, values).one_or_none()) is None:
+    parameters = {"fetch": fetch.id, "same_top": SAME_TOP}
+    if (old := connection.execute(_SELECT_STOPPED_JOB, parameters).one_or_none()) is None:
         return None
     is_widened = old.is_first and fetch.until is not None
-    values |= {"is_first": old.is_first, "is_widened": is_widened}
-    checkpoint = _to_the_end(old.checkpoint) if is_widened else old.checkpoint
-    job_id: int = connection.execute(_REOPEN, values).scalar_one()
+    parameters |= {"is_first": old.is_first, "is_widened": is_widened}
+    checkpoint = _widen_checkpoint(old.checkpoint) if is_widened else old.checkpoint
+    job_id: int = connection.execute(_REOPEN_FETCH, parameters).scalar_one()
     task = WalkTask(fetch.id, fetch.domain, max_pages=rest.pages and old.pages + rest.pages)
     job = NewJob(
         kind=WALK,
@@ -92,16 +94,16 @@ def continue_check(connection: Connection, fetch: Fetch, rest: Continuation) -> 
         max_searches=rest.searches and old.searches + rest.searches,
     )
     put(connection, [job])
-    connection.execute(_CARRY_OVER, {"job": job_id, "pages": old.pages, "searches": old.searches})
+    connection.execute(_COPY_COUNTS, {"job": job_id, "pages": old.pages, "searches": old.searches})
     return job_id
 
 
 def continue_for_watcher(
     connection: Connection, fetch: Fetch, rest: Continuation, user_id: int, *, is_paced: bool
 ) -> bool:
-    """Make a scheduled check of one that has stopped, or that waits for its payer's limit.
+    """Continue a check as a scheduled check of a user who watches the domain.
 
-    Return False if the check is no longer in such a state.
+    Return False unless the check is stopped, or is blocked by the paying user's limit.
     """
     stop_if_waiting(connection, fetch)
     if continue_check(connection, fetch, rest) is None:
@@ -112,14 +114,17 @@ def continue_for_watcher(
 
 
 def stop_if_waiting(connection: Connection, fetch: Fetch) -> None:
-    """End a check as at its ceiling, if it waits for a limit of its payer."""
-    at_limit = {"job": fetch.job_id, "limits": LIMIT_CODES}
-    if fetch.job_id and connection.scalar(_AT_LIMIT, at_limit):
+    """Stop a check as if at its ceiling, if it is blocked by the paying user's limit."""
+    parameters = {"job": fetch.job_id, "limits": LIMIT_CODES}
+    if fetch.job_id and connection.scalar(_LOCK_JOB_AT_LIMIT, parameters):
         stop_check(connection, fetch.job_id, "its payer has no searches left")
 
 
-def _to_the_end(checkpoint: dict[str, Any]) -> dict[str, Any]:
-    """Return a short check's checkpoint without its end. A later lap has lost its place."""
+def _widen_checkpoint(checkpoint: dict[str, Any]) -> dict[str, Any]:
+    """Remove the cut-off time from a short check's checkpoint, so that it reads to the end.
+
+    A job in a later pass (`lap`) no longer has the first pass's cursor, so it starts over.
+    """
     if "lap" in checkpoint:
         return {}
     return {name: value for name, value in checkpoint.items() if name not in {"until", "ended"}}

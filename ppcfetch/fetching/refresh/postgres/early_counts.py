@@ -1,4 +1,8 @@
-"""Store a domain's early count when a first check ends incomplete, and read it for pages."""
+"""Store and read early counts: a domain's running ads as known before its first complete check.
+
+`ends` stores the count when a check (one update of the domain's ads) ends incomplete, and the site
+displays it. `refresh.early_count` has the rules.
+"""
 
 from collections.abc import Collection, Mapping
 from dataclasses import asdict
@@ -12,8 +16,10 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.fetching.refresh.early_count import EarlyCount, choose_count, has_read_all_running
 from ppcfetch.infrastructure.database.driver import Raw, ask
 
-# A walk in a later lap has finished its first: to the archive's end, or as far as was asked.
-_FOUND_BY_CHECK = b"""
+# One row: the ads running on the check's first day (all `stored`, and those it `found`), how far
+# back it `reached`, and how long it `took` to read them. A checkpoint with `lap` means that the
+# first pass is finished: it reached `until`, or the end of the listing.
+_COUNT_RUNNING_ADS = b"""
 SELECT fetches.domain, fetches.pages, day, running.stored, running.found,
     early_count, early_count_day, is_early_count_exact,
     CASE WHEN NOT in_order OR broke_off THEN NULL
@@ -37,14 +43,14 @@ FROM fetches JOIN domains USING (domain) JOIN jobs ON jobs.id = job_id,
 WHERE fetches.id = %(fetch)s AND started_at IS NOT NULL
 """
 
-_STORE = b"""
+_STORE_COUNT = b"""
 UPDATE domains
 SET early_count = %(ads)s, early_count_day = %(day)s, is_early_count_exact = %(is_exact)s
 WHERE domain = %(domain)s
 """
 
-# No count is stored while the first check is under way, or if an earlier release has ended it.
-_COUNTS = text("""
+# Falls back on `ad_days`: no count is stored during the first check, or by earlier releases.
+_SELECT_COUNTS = text("""
 SELECT domain, known.day, is_early_count_exact AS is_exact, coalesce(early_count, (
     SELECT CAST(sum(ended) AS bigint) FROM ad_days
     WHERE domain = domains.domain AND advertiser_id = '' AND day >= known.day - :lag
@@ -65,21 +71,25 @@ _CALENDAR = {"zone": PACIFIC.key, "lag": LAG.days}
 def store_early_count(raw: Raw, fetch_id: int) -> None:
     """Count the running ads of a check that has just ended. The caller has locked its domain."""
     values = {"fetch": fetch_id, "formats": sorted(FORMATS), "page_size": PAGE_SIZE, **_CALENDAR}
-    if (check := ask(raw, _FOUND_BY_CHECK, values).fetchone()) is None:
+    if (check := ask(raw, _COUNT_RUNNING_ADS, values).fetchone()) is None:
         return
     is_exact = has_read_all_running(check.day, check.reached, check.took)
-    found = EarlyCount(check.found if is_exact else check.stored, check.day, is_exact)
+    counted = EarlyCount(check.found if is_exact else check.stored, check.day, is_exact)
     stored = None
     if check.early_count_day:
         stored = EarlyCount(check.early_count, check.early_count_day, check.is_early_count_exact)
-    ask(raw, _STORE, {"domain": check.domain, **asdict(choose_count(stored, found, check.pages))})
+    ask(
+        raw,
+        _STORE_COUNT,
+        {"domain": check.domain, **asdict(choose_count(stored, counted, check.pages))},
+    )
 
 
 def read_early_counts(
     connection: Connection, domains: Collection[DomainName]
 ) -> Mapping[DomainName, EarlyCount]:
     """Return the counts of the domains without a complete check, except for "at least 0"."""
-    rows = connection.execute(_COUNTS, {"domains": list(map(str, domains)), **_CALENDAR})
+    rows = connection.execute(_SELECT_COUNTS, {"domains": list(map(str, domains)), **_CALENDAR})
     return {
         DomainName(row.domain): EarlyCount(row.ads, row.day, row.is_exact)
         for row in rows

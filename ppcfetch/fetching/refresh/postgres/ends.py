@@ -1,6 +1,8 @@
-"""The end of a fetch: it ends with its job and gets its events, all in one transaction.
+"""Finish, cancel or reopen a check (a fetch: one update of a domain's ads) together with its job.
 
-Every transaction locks jobs first, by id, then domains by name, then fetches by id.
+The transaction that ends the job also stores the check's final state, updates the domain, and
+writes the resulting events, such as new advertisers. `refresh.ending` decides the state. To avoid
+deadlocks, every transaction locks jobs by ID, then domains by name, then fetches by ID.
 """
 
 import json
@@ -23,8 +25,9 @@ from ppcfetch.queue.job import ACTIVE, JobState
 from ppcfetch.queue.postgres.kinds import Kinds, cancel
 from ppcfetch.tracking.events.checks import CompleteCheck, write_events
 
-# The domains are locked before the first fetch, because the fetches are joined with them.
-_LOCK = b"""
+# One row per check of the given jobs, with its state and the fields of `EndedCheck`. The join with
+# `locked` ensures that the domains are locked before the first fetch.
+_LOCK_CHECKS = b"""
 WITH locked AS MATERIALIZED (
     SELECT domain, ads, walked_in, complete_fetch_id, checked_at, doubted_from, partly_read_at
     FROM domains
@@ -47,10 +50,14 @@ ORDER BY fetches.id
 FOR UPDATE OF fetches
 """
 
-# This fetch found each ad of the domain or it did not, and `found` counts every ad once. So the
-# rest is the number of unseen ads, without counting two million rows.
-# A retried job may end an older fetch after a newer one: the newest complete one stays, and so
-# does its mark. The IDs come twice, because the planner cannot see how few rows the JSON has.
+# Stores the endings in `fetches`, updates their `domains`, and returns (id, finished_at) per check.
+# - `found` counts every ad once, so subtracting it gives `unseen` without counting millions of
+#   rows.
+# - A retried job may end an older check after a newer one. The domain then keeps the newest
+#   complete check and its `mark` (the time before which all ads are stored).
+# - The `walked_` columns describe the last full check. `is_doubted` means an unconfirmed loss of
+#   ads.
+# - The IDs are passed twice, because the planner cannot see how few rows the JSON has.
 _END_FETCHES = b"""
 WITH over AS (
     UPDATE fetches SET
@@ -99,20 +106,20 @@ FROM over WHERE domains.domain = over.domain
 RETURNING over.id, over.finished_at
 """
 
-_JOB_OF = text("SELECT job_id FROM fetches WHERE id = :fetch AND state = 'active'")
+_SELECT_ACTIVE_JOB = text("SELECT job_id FROM fetches WHERE id = :fetch AND state = 'active'")
 
 _MARK_STOPPED = text("""
 UPDATE jobs SET needs_consent = true, error = :error, wait_reason = NULL
 WHERE id = :job AND state IN ('queued', 'running')
 """)
 
-_NEWER = text("""
+_SELECT_NEWER_FETCH = text("""
 SELECT max(newer.id) FROM fetches AS newer JOIN fetches AS reopened
     ON reopened.domain = newer.domain AND reopened.job_id = :job AND reopened.id <> newer.id
 WHERE newer.state = 'active' OR newer.id > reopened.id AND newer.pages > 0
 """)
 
-_REOPEN = text("""
+_REOPEN_FETCH = text("""
 UPDATE fetches SET state = 'active', finished_at = NULL, error = NULL, unseen = NULL
 WHERE job_id = :job AND state <> 'active'
 """)
@@ -121,17 +128,17 @@ WHERE job_id = :job AND state <> 'active'
 def close_fetches(
     connection: Connection, job_ids: Collection[int], *, saw_all: bool = False
 ) -> int:
-    """End the active fetches whose jobs have ended; return how many.
+    """End the active checks whose jobs have ended; return how many.
 
-    Call it in the transaction that ended the jobs. saw_all says that the walks found every ad that
-    the archive has: then the others are counted as unseen.
+    Call this in the transaction that ended the jobs. `saw_all` means that the jobs found every ad
+    in the archive's listing; the other stored ads are then counted as unseen.
     """
     if not job_ids:
         return 0
     with driver(connection) as raw:
-        rows = ask(raw, _LOCK, {"jobs": list(job_ids)}).fetchall()
+        rows = ask(raw, _LOCK_CHECKS, {"jobs": list(job_ids)}).fetchall()
         checks = [
-            _compare_with_earlier(raw, _check_of(row._asdict()))
+            _compare_with_earlier(raw, _parse_check_row(row._asdict()))
             for row in rows
             if row.state == FetchState.ACTIVE and row.job_state not in ACTIVE
         ]
@@ -141,7 +148,7 @@ def close_fetches(
 
 
 class FetchJobs:
-    """What the end of a walk means: the end of its fetch (`ppcfetch.queue.postgres.kinds.Kind`)."""
+    """The job queue's hooks that keep a check's state in step with its job."""
 
     def ended(self, connection: Connection, job_ids: Sequence[int]) -> None:
         """End the fetches of these jobs."""
@@ -150,25 +157,25 @@ class FetchJobs:
     def reopened(self, connection: Connection, job_id: int) -> None:
         """Reopen the job's fetch, unless a newer one has read the domain or is about to."""
         with driver(connection) as raw:
-            ask(raw, _LOCK, {"jobs": [job_id]})
-        newer = connection.scalar(_NEWER, {"job": job_id})
-        if newer is not None:
-            raise NotAllowedNow(f"superseded by fetch {newer}")
-        connection.execute(_REOPEN, {"job": job_id})
+            ask(raw, _LOCK_CHECKS, {"jobs": [job_id]})
+        newer_id = connection.scalar(_SELECT_NEWER_FETCH, {"job": job_id})
+        if newer_id is not None:
+            raise NotAllowedNow(f"superseded by fetch {newer_id}")
+        connection.execute(_REOPEN_FETCH, {"job": job_id})
 
 
 KINDS: Kinds = {WALK: FetchJobs()}
-"""What ends of jobs mean in this product."""
+"""The hooks that the queue calls when a job ends or is reopened, by job kind."""
 
 
-def _check_of(row: dict[str, Any]) -> EndedCheck:
+def _parse_check_row(row: dict[str, Any]) -> EndedCheck:
     del row["state"]
     kind, job_state = row.pop("kind"), row.pop("job_state")
     return EndedCheck(kind=FetchKind(kind), job_state=job_state and JobState(job_state), **row)
 
 
 def _compare_with_earlier(raw: Raw, check: EndedCheck) -> EndedCheck:
-    """Add to a check's record whether its list has broken off, or else whether ads are missing."""
+    """Fill in whether the archive's listing broke off early, or else whether ads have vanished."""
     if not check.has_read_to_end:
         return check
     if (list_end := read_list_end(raw, check)) is not ListEnd.ORDINARY:
@@ -189,12 +196,12 @@ def _store_endings(raw: Raw, endings: Mapping[EndedCheck, Ending], *, saw_all: b
         }
         for check, ending in endings.items()
     ]
-    values = {
+    parameters = {
         "endings": json.dumps(rows, default=datetime.isoformat),
         "ids": [check.id for check in endings],
         "saw_all": saw_all,
     }
-    finished_at = dict(ask(raw, _END_FETCHES, values).fetchall())
+    finished_at = dict(ask(raw, _END_FETCHES, parameters).fetchall())
     for check, ending in endings.items():
         if ending.state is not FetchState.DONE and check.checked_at is None and check.found:
             store_early_count(raw, check.id)
@@ -203,7 +210,7 @@ def _store_endings(raw: Raw, endings: Mapping[EndedCheck, Ending], *, saw_all: b
 
 
 def _write_events(raw: Raw, check: EndedCheck, ending: Ending, finished_at: datetime) -> None:
-    told = CompleteCheck(
+    summary = CompleteCheck(
         domain=check.domain,
         fetch_id=check.id,
         finished_at=finished_at,
@@ -211,18 +218,18 @@ def _write_events(raw: Raw, check: EndedCheck, ending: Ending, finished_at: date
         found=check.found,
         lost=check.shrinkage.lost,
     )
-    write_events(raw, told, is_partial=ending.tells is Tells.ARRIVALS)
+    write_events(raw, summary, is_partial=ending.tells is Tells.ARRIVALS)
 
 
 def cancel_fetch(connection: Connection, fetch_id: int) -> bool:
     """End an active fetch and keep what was read; return False if it was not active."""
-    job_id = connection.scalar(_JOB_OF, {"fetch": fetch_id})
+    job_id = connection.scalar(_SELECT_ACTIVE_JOB, {"fetch": fetch_id})
     if job_id is None:
         return False
     return cancel(connection, [job_id], KINDS) or bool(close_fetches(connection, [job_id]))
 
 
 def stop_check(connection: Connection, job_id: int, why: str) -> None:
-    """End a job's check as if it had reached its ceiling, so that the check can be continued."""
+    """End a job's check as if it had reached its spending limit, so that it can be continued."""
     connection.execute(_MARK_STOPPED, {"job": job_id, "error": why})
     cancel(connection, [job_id], KINDS)

@@ -1,7 +1,8 @@
-"""Fetch rows: requested, read and cancelled, each in one transaction.
+"""Request, read and cancel checks in PostgreSQL. A check (fetch) is one update of a domain's ads.
 
-A request is added to the domain's active fetch, continues one that has ended at its ceiling, is
-refused, or makes a fetch with its job.
+A request joins the domain's active check, continues a check that stopped at its spending limit,
+creates a new check with its job, or is refused. A visit is a request triggered merely by opening
+the domain's page. To promote a check is to move it from the bulk to the interactive worker pool.
 """
 
 from datetime import datetime
@@ -50,10 +51,9 @@ found, new, changed, unseen, warnings, error, kind, until, in_order, shrunk, los
 needs_consent, broke_off,
 coalesce(started_at, (SELECT taken_at FROM jobs WHERE jobs.id = fetches.job_id)) AS started_at
 """
-"""What `fetch_of` reads, for a statement that calls the table by its own name.
+"""The columns that `fetch_of` needs. The statement must not give `fetches` an alias.
 
-The first page stores when the fetch started. Before that, the job knows.
-"""
+`started_at` is stored with the first page; until then it is taken from the job."""
 
 
 def fetch_of(row: Row[Any]) -> Fetch:
@@ -88,11 +88,11 @@ def fetch_of(row: Row[Any]) -> Fetch:
 
 def total_of(row: Row[Any]) -> TotalRange | None:
     """Return how many ads the archive lists, for the row of a fetch or a domain."""
-    known = row.total_lower is not None and row.total_upper is not None
-    return TotalRange(row.total_lower, row.total_upper) if known else None
+    is_known = row.total_lower is not None and row.total_upper is not None
+    return TotalRange(row.total_lower, row.total_upper) if is_known else None
 
 
-_TRIES = 5
+_MAX_ATTEMPTS = 5
 
 POOLS = {
     FetchReason.PERSON: Pool.INTERACTIVE,
@@ -100,10 +100,10 @@ POOLS = {
     FetchReason.IMPORT: Pool.BULK,
     FetchReason.SCHEDULE: Pool.BULK,
 }
-"""In which pool a job starts: interactive if a person waits for it, else bulk."""
+"""The pool in which a job starts: interactive if somebody waits for it, else bulk."""
 
-# One request of a person at a time, so that two at once cannot both take their last place.
-_ONE_BY_ONE = text("SELECT pg_advisory_xact_lock(hashtextextended('ppcfetch.asker', :user))")
+# Serialises a user's requests, so that two cannot both take the last slot for concurrent checks.
+_LOCK_USER = text("SELECT pg_advisory_xact_lock(hashtextextended('ppcfetch.asker', :user))")
 
 _ADD_DOMAIN = text("""
 INSERT INTO domains (domain, title) VALUES (:domain, :title) ON CONFLICT (domain) DO NOTHING
@@ -115,13 +115,13 @@ FROM domains WHERE domain = :domain
 """)
 
 # A domain without ads may be pruned at this moment: then it has to be added again.
-_KEEP_DOMAIN = text(_READ_DOMAIN.text + " FOR KEY SHARE")
+_LOCK_DOMAIN = text(_READ_DOMAIN.text + " FOR KEY SHARE")
 
-_ACTIVE = text(f"""
+_SELECT_ACTIVE = text(f"""
 SELECT {FETCH_COLUMNS} FROM fetches WHERE domain = :domain AND state = 'active'
 """)  # noqa: S608 -- our own names
 
-_STOPPED = text(f"""
+_SELECT_STOPPED = text(f"""
 SELECT {FETCH_COLUMNS}, finished_at > clock_timestamp() - CAST(:window AS interval) AS is_recent
 FROM fetches WHERE id = (SELECT id FROM stopped_checks WHERE domain = :domain)
 """)  # noqa: S608 -- our own names
@@ -137,27 +137,28 @@ RETURNING {FETCH_COLUMNS}
 def ask(connection: Connection, request: Request) -> tuple[Row[Any], bool]:
     """Return the row of the fetch that will refresh the domain, and whether it existed.
 
-    Raises: NotAllowedNow as `Fetches.request` says.
+    Raises: NotAllowedNow if the domain is fresh, or the user has reached a limit.
     """
     if request.limit is not None and request.asked_by is not None:
-        connection.execute(_ONE_BY_ONE, {"user": request.asked_by})
+        connection.execute(_LOCK_USER, {"user": request.asked_by})
     domain = {"domain": request.domain.name}
-    for _attempt in range(_TRIES):
+    # Retry if a concurrent transaction ends or creates a check, or deletes the domain.
+    for _attempt in range(_MAX_ATTEMPTS):
         if request.is_visit:
             _refuse_if_tried_lately(connection, request)
-        active = connection.execute(_ACTIVE, domain).one_or_none()
+        active = connection.execute(_SELECT_ACTIVE, domain).one_or_none()
         if active is not None:
             if keep_active(connection, active.id):
-                _join(connection, request, active)
+                _join_check(connection, request, active)
                 return active, True
             continue
-        if stopped := _answer_with_stopped(connection, request):
+        if stopped := _reuse_stopped_check(connection, request):
             return stopped, True
-        _refuse_if_needless(connection, request)
+        _refuse_if_fresh_or_at_limit(connection, request)
         connection.execute(_ADD_DOMAIN, domain | {"title": request.domain.title})
-        made = _make(connection, request)
-        if made is not None:
-            return made, False
+        created = _create_check(connection, request)
+        if created is not None:
+            return created, False
     raise DatabaseUnavailable(f"fetches of {request.domain} begin and end too fast")
 
 
@@ -185,8 +186,8 @@ def walk_job(
     )
 
 
-def _join(connection: Connection, request: Request, active: Row[Any]) -> None:
-    """Add the requester to an active fetch. A visit changes at most its pool and turn."""
+def _join_check(connection: Connection, request: Request, active: Row[Any]) -> None:
+    """Add the requester to an active check. A visit changes at most its pool and queue position."""
     fetch = fetch_of(active)
     if request.is_visit and POOLS[fetch.reason] is Pool.BULK:
         promote_on_visit(connection, request, fetch)
@@ -203,14 +204,14 @@ def _join(connection: Connection, request: Request, active: Row[Any]) -> None:
     add_requester(connection, active.id, request.asked_by)
 
 
-def _answer_with_stopped(connection: Connection, request: Request) -> Row[Any] | None:
-    """Return the domain's stopped check: continued if the request consents, or else as it is.
+def _reuse_stopped_check(connection: Connection, request: Request) -> Row[Any] | None:
+    """Return the domain's stopped check, after continuing it if the request consents.
 
-    A repeated request must not pay for the same beginning again, so only an outdated stopped check
-    gives way to a new one. Return None then, and if there is no stopped check.
+    Reusing it avoids paying for the same pages again. Return None if a new check is needed: there
+    is no stopped check, or it is outdated or cannot be continued.
     """
-    values = {"domain": request.domain.name, "window": request.window}
-    if (stopped := connection.execute(_STOPPED, values).one_or_none()) is None:
+    parameters = {"domain": request.domain.name, "window": request.window}
+    if (stopped := connection.execute(_SELECT_STOPPED, parameters).one_or_none()) is None:
         return None
     quota = read_quota(connection)
     consents = quota is None if request.gives_consent is None else request.gives_consent
@@ -224,11 +225,12 @@ def _answer_with_stopped(connection: Connection, request: Request) -> Row[Any] |
     add_requester(connection, fetch.id, request.asked_by)
     promote_on_request(connection, request, fetch)
     if quota is None and request.asked_by and request.asked_by != fetch.asked_by:
-        count_as_promoted(connection, fetch.id, request.asked_by)  # No meter charges the person.
+        # Without a provider's billing, nothing else would charge this user for the pages.
+        count_as_promoted(connection, fetch.id, request.asked_by)
     note_allowance(connection, [fetch.id], request.pages_per_day)
     for check in read_parties(connection, [fetch.id]):
         hand_over(connection, check)
-    return connection.execute(_ACTIVE, values).one()
+    return connection.execute(_SELECT_ACTIVE, parameters).one()
 
 
 def _refuse_if_tried_lately(connection: Connection, request: Request) -> None:
@@ -240,45 +242,45 @@ def _refuse_if_tried_lately(connection: Connection, request: Request) -> None:
         raise AlreadyFresh(_("A check of {} has ended recently.").format(request.domain))
 
 
-def _refuse_if_needless(connection: Connection, request: Request) -> None:
+def _refuse_if_fresh_or_at_limit(connection: Connection, request: Request) -> None:
     row = connection.execute(_READ_DOMAIN, {"domain": request.domain.name}).one_or_none()
     if row is not None and not request.force:
         freshness = Freshness(row.checked_at, row.attempted_at)
         if not freshness.is_stale(row.now, request.window):
-            checked = _("{} is fresh: it was last checked on {}")
-            raise AlreadyFresh(checked.format(request.domain, moment(row.checked_at)))
+            template = _("{} is fresh: it was last checked on {}")
+            raise AlreadyFresh(template.format(request.domain, moment(row.checked_at)))
     if refusal := limit_reached(connection, request.asked_by, request.limit, request.pages_per_day):
         raise refusal
 
 
-def _make(connection: Connection, request: Request) -> Row[Any] | None:
+def _create_check(connection: Connection, request: Request) -> Row[Any] | None:
     """Return the new fetch, None if someone else made one or deleted the domain meanwhile."""
-    domain = connection.execute(_KEEP_DOMAIN, {"domain": request.domain.name}).one_or_none()
+    domain = connection.execute(_LOCK_DOMAIN, {"domain": request.domain.name}).one_or_none()
     if domain is None:
         return None
     size = read_sizes(connection, [request.domain.name])[request.domain.name]
     price = price_check(size, request.reach)
-    values = {
+    parameters = {
         "domain": request.domain.name,
         "reason": str(request.reason),
         "user": request.asked_by,
         "kind": str(price.kind),
         "until": price.until,
     }
-    row = connection.execute(_ADD_FETCH, values).one_or_none()
+    row = connection.execute(_ADD_FETCH, parameters).one_or_none()
     if row is not None:
         pool, is_first = POOLS[request.reason], domain.checked_at is None
-        most = price.allowed(request.accepts, is_unattended=request.is_unattended)
-        job = walk_job(row, pool, request.requester, is_first=is_first, max_searches=most)
+        ceiling = price.allowed(request.accepts, is_unattended=request.is_unattended)
+        job = walk_job(row, pool, request.requester, is_first=is_first, max_searches=ceiling)
         put(connection, [job])
         if request.accepts and price.needs_agreement and read_quota(connection):
-            agree(connection, row.job_id, request.asked_by, most)
+            agree(connection, row.job_id, request.asked_by, ceiling)
         if request.asked_by is not None:
             add_requester(connection, row.id, request.asked_by)
     return row
 
 
-_GET = text(f"SELECT {FETCH_COLUMNS} FROM fetches WHERE id = :id")  # noqa: S608 -- our own names
+_SELECT = text(f"SELECT {FETCH_COLUMNS} FROM fetches WHERE id = :id")  # noqa: S608 -- our own names
 
 
 class PostgresFetches:
@@ -302,7 +304,7 @@ class PostgresFetches:
     def get(self, fetch_id: int) -> Fetch:
         """Return a fetch as it is now."""
         with translated(), self._engine.begin() as connection:
-            row = connection.execute(_GET, {"id": fetch_id}).one_or_none()
+            row = connection.execute(_SELECT, {"id": fetch_id}).one_or_none()
         if row is None:
             raise NotFound(f"there is no fetch {fetch_id}")
         return fetch_of(row)

@@ -1,9 +1,11 @@
-"""Hand a check over to another daily allowance when the person who is charged withdraws.
+"""Charge a shared check to another user's daily page allowance when the charged user withdraws.
 
-The job's task then has a `handover`: `{"pages": 12, "to": "7"}` charges `fetches.asked_by` with the
+A check is one update of a domain's ads, and its parties are those who want it, such as `user:7`.
+
+The job's task gets a `handover`: `{"pages": 12, "to": "7"}` charges `fetches.asked_by` with the
 first 12 pages and user 7 with the rest. User 7 also becomes `fetches.promoted_by`, because that
-column has the index through which `budget.py` finds the charge. There is room for only one such
-person, so a second handover passes on all pages since the first.
+column has the index through which `budget.py` finds the charge. Only one such user can be stored,
+so a second handover passes on all pages since the first.
 """
 
 from collections.abc import Collection, Sequence
@@ -13,8 +15,8 @@ from sqlalchemy import Connection, text
 from ppcfetch.fetching.refresh.parties import COMMAND, Parties, account_of
 from ppcfetch.fetching.refresh.postgres.budget import checks_left
 
-# At a provider, the meter holds the check of a payer who has no searches left.
-_NOTE_ALLOWANCE = text("""
+# Does nothing with a provider (a row in `quota`), where `permits.meter` enforces allowances.
+_RECORD_ALLOWANCE = text("""
 WITH joined AS (
     SELECT id FROM jobs
     WHERE id = ANY(ARRAY(SELECT job_id FROM fetches WHERE id = ANY(CAST(:ids AS bigint[]))))
@@ -25,13 +27,13 @@ UPDATE jobs SET task = task || jsonb_build_object('pages_per_day', CAST(:per_day
 WHERE id = ANY(ARRAY(SELECT id FROM joined))
 """)
 
-_MOVE_UNBEGUN_LIST_CHECK = text("""
+_REASSIGN_UNSTARTED_CHECK = text("""
 UPDATE fetches SET asked_by = users.id FROM users
 WHERE fetches.id = :fetch AND users.id = :user AND reason = 'import' AND pages = 0
 """)
 
-# A check that returns to the person who started it counts as if they had never withdrawn.
-_NOTE_HANDOVER = text("""
+# A check that returns to the user who started it counts as if they had never withdrawn.
+_RECORD_HANDOVER = text("""
 UPDATE jobs SET task = CASE WHEN CAST(asked_by AS text) = :account THEN task - 'handover'
     ELSE task || jsonb_build_object('handover', jsonb_build_object(
         'pages', coalesce(task #> '{handover,pages}', to_jsonb(fetches.pages)),
@@ -41,7 +43,8 @@ FROM fetches WHERE fetches.id = :fetch AND jobs.id = fetches.job_id
 RETURNING task ? 'handover'
 """)
 
-# A mere visitor is known only through `promoted_by`, and must not turn into a requester.
+# Only `promoted_by` marks a follower as a mere visitor of the page. Such a follower is deleted
+# here, or they would count as a requester afterwards.
 _REPLACE_PROMOTER = text("""
 WITH visitor AS (
     DELETE FROM followers USING fetches
@@ -54,9 +57,9 @@ FROM users WHERE fetches.id = :fetch AND users.id = :user
 
 
 def note_allowance(connection: Connection, fetch_ids: Sequence[int], per_day: int | None) -> None:
-    """Store the daily allowance of those who join some checks, for a later withdrawal to apply."""
+    """Store the joining party's daily allowance on the checks' jobs, for a later handover."""
     if per_day is not None:
-        connection.execute(_NOTE_ALLOWANCE, {"ids": fetch_ids, "per_day": per_day})
+        connection.execute(_RECORD_ALLOWANCE, {"ids": fetch_ids, "per_day": per_day})
 
 
 def unable_to_take_over(
@@ -72,15 +75,15 @@ def unable_to_take_over(
 
 
 def hand_over(connection: Connection, check: Parties) -> None:
-    """Charge another party for the rest of a locked check, if the charged person has left it."""
+    """Charge another party for the rest of a locked check, if the charged user has withdrawn."""
     successors = check.successors()
     if not successors or check.charged == COMMAND:
         return
     account = account_of(successors[0])
     user_id = None if account == COMMAND else int(account)
-    values = {"fetch": check.fetch_id, "account": account, "user": user_id}
+    parameters = {"fetch": check.fetch_id, "account": account, "user": user_id}
     if successors[0].startswith("lists:"):
-        connection.execute(_MOVE_UNBEGUN_LIST_CHECK, values)
-    is_split = connection.scalar(_NOTE_HANDOVER, values)
+        connection.execute(_REASSIGN_UNSTARTED_CHECK, parameters)
+    is_split = connection.scalar(_RECORD_HANDOVER, parameters)
     if is_split and user_id is not None:
-        connection.execute(_REPLACE_PROMOTER, values)
+        connection.execute(_REPLACE_PROMOTER, parameters)

@@ -1,9 +1,11 @@
-"""Workers whose source has the wrong kind of ads for the database hold all jobs, as in a pause.
+"""Automatic pauses ("holds") for workers that must not run jobs against this database.
 
-Such a worker keeps running, so that pages and alarms can say why. Each compares its own source, so
-a stray one cannot halt the others. The hold is not stored as a pause, which `resume` could delete.
-A worker whose release is too old for the schema holds its jobs in the same way, and so does every
-worker of a drill, and a worker that is set to another country than the database's.
+A worker is on hold if its source of ads or its country does not match the database's `Origin`, if
+its release is too old for the schema, or during a drill (a rehearsal on a restored backup).
+
+The worker keeps running, so that the site and alarms can show the reason. Each worker tests only
+its own source, so one misconfigured worker cannot halt the others. A hold is not stored like an
+operator's pause, which `ppcfetch resume` could delete.
 """
 
 from collections.abc import Callable
@@ -22,19 +24,19 @@ from ppcfetch.queue.pause import Pause
 from ppcfetch.queue.postgres.pauses import PostgresPauses, read_pause
 
 HELD_BY = "ppcfetch itself"
-"""In place of an operator's name. `ppcfetch resume` cannot end such a pause."""
+"""Shown instead of an operator's name as the author of a hold."""
 _RECHECK_SECONDS = 3.0
-_SILENCE = timedelta(seconds=30)
-"""After it, a worker that was holding its jobs is taken to have stopped."""
+_STALE_PROBLEM_AGE = timedelta(seconds=30)
+"""A worker on hold that has not reported for this long is assumed to have stopped."""
 
 
 def read_any_pause(connection: Connection, pool: Pool) -> Pause | None:
     """Return why a pool starts nothing: a drill, the wrong kind of source, or a pause."""
-    return _hold(read_origin(connection), pool) or read_pause(connection, pool)
+    return _hold_for_origin(read_origin(connection), pool) or read_pause(connection, pool)
 
 
 class ReleasePauses(PostgresPauses):
-    """The pauses as a worker without a source sees them."""
+    """The pauses and holds for a worker that has no source of ads."""
 
     def pause_of(self, pool: Pool) -> Pause | None:
         """Return the hold of an outdated release or of a drill, or else the pool's pause."""
@@ -47,16 +49,16 @@ class ReleasePauses(PostgresPauses):
 
 
 class GuardedPauses(PostgresPauses):
-    """The pauses as one worker sees them. Only its own source counts, not that of other workers."""
+    """The pauses and holds for a worker with a source of ads, ignoring other workers' sources."""
 
     def __init__(
         self, engine: Engine, source: Source, on_release: Callable[[], None] = lambda: None
     ) -> None:
-        """`on_release` is called before a worker that was held goes to work."""
+        """`on_release` is called when a hold ends, before the worker resumes its jobs."""
         super().__init__(engine)
         self._source = source
         self._on_release = on_release
-        self._held = Origin()
+        self._held_origin = Origin()
         self._recheck_at = 0.0
 
     def pause_of(self, pool: Pool) -> Pause | None:
@@ -68,17 +70,17 @@ class GuardedPauses(PostgresPauses):
             pause = read_pause(connection, pool)
         if origin is not None:
             may_work = origin.accepts(self._source) and not origin.drill
-            if may_work and self._held.problem:
+            if may_work and self._held_origin.problem:
                 self._on_release()
-            self._held = Origin() if may_work else origin
+            self._held_origin = Origin() if may_work else origin
             self._recheck_at = monotonic() + _RECHECK_SECONDS
-        return _hold(self._held, pool) or pause
+        return _hold_for_origin(self._held_origin, pool) or pause
 
     def _check_origin(self, connection: Connection) -> Origin:
-        """Return the origin, after telling pages of a problem that has begun or ended."""
+        """Return the origin, after recording for the site that a mismatch has begun or ended."""
         origin = read_origin(connection)
-        is_left_over = origin.problem and origin.source_age > _SILENCE
-        if not origin.accepts(self._source) or is_left_over:
+        has_stale_problem = origin.problem and origin.source_age > _STALE_PROBLEM_AGE
+        if not origin.accepts(self._source) or has_stale_problem:
             return note_source(connection, self._source)
         return origin
 
@@ -92,7 +94,7 @@ def _hold_if_drill(origin: Origin, pool: Pool) -> Pause | None:
     return Pause(pool, origin.drill.restored_at, HELD_BY, origin.problem) if origin.drill else None
 
 
-def _hold(origin: Origin, pool: Pool) -> Pause | None:
+def _hold_for_origin(origin: Origin, pool: Pool) -> Pause | None:
     if drill := _hold_if_drill(origin, pool):
         return drill
     if origin.source is None or not origin.problem:

@@ -1,4 +1,7 @@
-"""Read where the lists of earlier checks have ended."""
+"""Queries that detect when the archive's listing of a domain's ads has broken off early.
+
+They compare a check (one update of the ads) with earlier checks. `refresh.list_end` has the rules.
+"""
 
 from collections.abc import Collection, Mapping
 
@@ -9,8 +12,9 @@ from ppcfetch.fetching.refresh.fetch import FetchKind
 from ppcfetch.fetching.refresh.list_end import ListEnd, Listing, is_below_total, judge_list_end
 from ppcfetch.infrastructure.database.driver import Raw, ask
 
-# The domain may have grown since its last full walk. Without such a walk, all stored ads count.
-_EARLIER_CHECKS = b"""
+# One row with the keyword arguments of `judge_list_end`. `had` includes the growth since the last
+# full check (`walked_in`). Without such a check, all previously stored ads count.
+_SELECT_EARLIER_CHECKS = b"""
 SELECT greatest(coalesce(walked_ads + later.new, ads - %(new)s), later.found) AS had, (
     SELECT coalesce(clock_timestamp() - min(finished_at), interval '0') FROM fetches
     WHERE domain = domains.domain AND id > coalesce(complete_fetch_id, 0) AND broke_off
@@ -23,9 +27,9 @@ FROM domains, LATERAL (
 WHERE domain = %(domain)s
 """
 
-# The stored ads prove nothing: new ones pile up, although the list's past is still missing.
-# A total that has grown since the full walk does not make that walk a cut one.
-_LAST_FULL_LISTS = text("""
+# Uses the last full check's count, because new stored ads pile up while the old are still missing.
+# Uses the smaller total, because later growth does not mean that this check was truncated.
+_SELECT_LAST_FULL_LISTINGS = text("""
 SELECT domain, coalesce(walked_ads, ads) AS ads,
     coalesce(least(total_lower, (SELECT total_lower FROM fetches WHERE id = walked_in)), 0) AS total
 FROM domains WHERE domain = ANY(CAST(:domains AS text[])) AND checked_at IS NOT NULL
@@ -33,21 +37,21 @@ FROM domains WHERE domain = ANY(CAST(:domains AS text[])) AND checked_at IS NOT 
 
 
 def read_cut_lists(connection: Connection, domains: Collection[str]) -> Mapping[str, Listing]:
-    """Return the list of each domain whose last full check has ended far below the total."""
-    rows = connection.execute(_LAST_FULL_LISTS, {"domains": list(domains)})
+    """Return the listing size of each domain whose last full check ended far below the total."""
+    rows = connection.execute(_SELECT_LAST_FULL_LISTINGS, {"domains": list(domains)})
     listings = {row.domain: Listing(row.ads, row.total) for row in rows}
     return {domain: listing for domain, listing in listings.items() if listing.is_cut}
 
 
 def read_list_end(raw: Raw, check: EndedCheck) -> ListEnd:
-    """Judge the list of a check whose job is done. Its domain must be locked.
+    """Classify how the listing of a finished check ended. The caller must have locked its domain.
 
-    A short check that meets the end of the list has become a full one by now.
+    Only full checks matter: a short check that reached the listing's end has become full by now.
     """
     if check.kind != FetchKind.FULL or not is_below_total(check.found, check.total_lower):
         return ListEnd.ORDINARY
-    values = {"domain": check.domain, "fetch": check.id, "new": check.new}
-    earlier = ask(raw, _EARLIER_CHECKS, values).fetchall()[0]
+    parameters = {"domain": check.domain, "fetch": check.id, "new": check.new}
+    earlier = ask(raw, _SELECT_EARLIER_CHECKS, parameters).fetchall()[0]
     return judge_list_end(
         check.found,
         check.total_lower,

@@ -1,4 +1,10 @@
-"""Count the ads that a check expected and did not find, and note who lost ads in a takedown."""
+"""Count the ads that a check expected but did not find, to detect a takedown.
+
+A check is one update of a domain's ads: a full check reads all of them, and a short check only the
+running ads. In a takedown, almost all ads vanish from Google's ad archive. The first check that
+sees this is "doubted" until another confirms it. `ends` calls this module as a check finishes, and
+`refresh.missing_ads` has the rules.
+"""
 
 import json
 from datetime import datetime
@@ -11,24 +17,26 @@ from ppcfetch.fetching.refresh.fetch import SHRUNK_TO, FetchKind, Shrinkage
 from ppcfetch.fetching.refresh.missing_ads import LISTED_FOR, RUNNING_FOR, Tally, judge_missing
 from ppcfetch.infrastructure.database.driver import Raw, ask
 
-_MANY = 10_000
-"""From so many ads found again on, the counters alone may rule out a takedown."""
+_SHORTCUT_MIN_ADS = 10_000
+"""If a check finds this many known ads again, the counters alone may rule out a takedown."""
 
-_MANY_RUNNING = 1_000
-"""The same for a short check, if they are also half of the ads that it could have found."""
+_SHORTCUT_MIN_RUNNING = 1_000
+"""The same threshold for a short check, which must also find over half of the running ads."""
 
-_SHOWN_SINCE = b"""
+_COUNT_SHOWN_SINCE = b"""
 SELECT coalesce(sum(ended), 0) AS ads FROM ad_days
 WHERE domain = %(domain)s AND advertiser_id = '' AND day >= %(day)s
 """
 
-_BELIEVED = b"""
+# The baseline is the latest earlier check that is complete and not doubted.
+_SELECT_BASELINE = b"""
 SELECT id, start_mark FROM complete_checks
 WHERE domain = %(domain)s AND id < %(fetch)s AND NOT is_doubted ORDER BY id DESC LIMIT 1
 """
 
-# An ad that a doubted check was the first to find is not expected: it may be a stranger's.
-_TALLY = """
+# One row per advertiser, with its numbers of expected, missing and found ads. An ad first found
+# after the baseline (`believed`) is not expected: it may belong to a third-party advertiser.
+_TALLY_SQL = """
 SELECT advertiser_id, count(*) FILTER (WHERE is_expected) AS expected,
     count(*) FILTER (WHERE is_expected AND NOT is_found) AS missing,
     count(*) FILTER (WHERE is_found) AS found
@@ -43,15 +51,16 @@ FROM fetches, {formats} LATERAL (
 WHERE fetches.id = %(fetch)s
 GROUP BY advertiser_id
 """
-_TALLY_ALL = _TALLY.format(formats="", within="").encode()
-# The index of days begins with the format.
-_TALLY_RUNNING = _TALLY.format(
+_TALLY_ALL = _TALLY_SQL.format(formats="", within="").encode()
+# The index on `last_shown` begins with the format, so each format is looked up separately.
+_TALLY_RUNNING = _TALLY_SQL.format(
     formats="unnest(CAST(%(formats)s AS smallint[])) AS wanted (format),",
     within="AND format = wanted.format AND last_shown >= %(running_from)s",
 ).encode()
 
-# Whoever lost ads in an earlier takedown that still lasts can end this one too.
-_NOTE_ADS_LEFT = b"""
+# Records how many ads each affected advertiser has left. This includes the advertisers of an
+# earlier, ongoing takedown, because the return of their ads can end this takedown too.
+_RECORD_ADS_LEFT = b"""
 UPDATE domain_advertisers
 SET ads_left = coalesce(CAST(CAST(%(found)s AS jsonb) ->> advertiser_id AS bigint), 0)
 WHERE domain = %(domain)s
@@ -60,54 +69,59 @@ WHERE domain = %(domain)s
 
 
 def judge_check(raw: Raw, check: EndedCheck) -> Shrinkage:
-    """Return what to make of a check that has reached its end. Its domain must be locked."""
+    """Return whether a finished check suspects or confirms a takedown, and record who lost ads.
+
+    The caller must have locked the domain.
+    """
     found_again = check.found - check.new
-    if check.found >= check.ads or found_again >= max(_MANY, check.ads * SHRUNK_TO):
+    if check.found >= check.ads or found_again >= max(_SHORTCUT_MIN_ADS, check.ads * SHRUNK_TO):
         return Shrinkage()
-    if found_again >= _MANY_RUNNING and _has_most_running(raw, check, found_again):
+    if found_again >= _SHORTCUT_MIN_RUNNING and _has_most_running(raw, check, found_again):
         return Shrinkage()
-    values = {"domain": check.domain, "fetch": check.id}
-    believed = ask(raw, _BELIEVED, values).fetchone()
+    parameters = {"domain": check.domain, "fetch": check.id}
+    baseline = ask(raw, _SELECT_BASELINE, parameters).fetchone()
     is_short = check.kind == FetchKind.REFRESH
-    values |= {
+    parameters |= {
         "formats": sorted(FORMATS),
-        "believed": believed.id if believed else check.id - 1,
+        "believed": baseline.id if baseline else check.id - 1,
         "walked_in": check.walked_in or 0,
         "listed_for": LISTED_FOR,
         "running_from": running_from(raw, check),
     }
-    running = ask(raw, _TALLY_RUNNING, values).fetchall()
-    every = None if is_short else ask(raw, _TALLY_ALL, values).fetchall()
-    size = judge_missing(
-        _tally(running), None if every is None else _tally(every), was_doubted=check.was_doubted
+    running_rows = ask(raw, _TALLY_RUNNING, parameters).fetchall()
+    all_rows = None if is_short else ask(raw, _TALLY_ALL, parameters).fetchall()
+    shrinkage = judge_missing(
+        _sum_rows(running_rows),
+        None if all_rows is None else _sum_rows(all_rows),
+        was_doubted=check.was_doubted,
     )
-    if size.lost:
-        advertisers = [row.advertiser_id for row in every or () if row.missing]
-        found = json.dumps({row.advertiser_id: row.found for row in every or ()})
-        ask(raw, _NOTE_ADS_LEFT, {**values, "advertisers": advertisers, "found": found})
-    return size
+    if shrinkage.lost:
+        advertisers = [row.advertiser_id for row in all_rows or () if row.missing]
+        found_json = json.dumps({row.advertiser_id: row.found for row in all_rows or ()})
+        ask(raw, _RECORD_ADS_LEFT, {**parameters, "advertisers": advertisers, "found": found_json})
+    return shrinkage
 
 
 def running_from(raw: Raw, check: EndedCheck) -> datetime | None:
-    """Return since when the running ads of a check were shown. A doubt keeps its first answer."""
+    """Return the last-shown time from which an ad counts as running; fixed while a doubt lasts."""
     since = check.doubted_from or check.until
     if since is not None:
         return since
-    believed = ask(raw, _BELIEVED, {"domain": check.domain, "fetch": check.id}).fetchone()
-    return believed.start_mark - RUNNING_FOR if believed and believed.start_mark else None
+    baseline = ask(raw, _SELECT_BASELINE, {"domain": check.domain, "fetch": check.id}).fetchone()
+    return baseline.start_mark - RUNNING_FOR if baseline and baseline.start_mark else None
 
 
 def _has_most_running(raw: Raw, check: EndedCheck, found_again: int) -> bool:
     """Return whether the counters show that a short check has found most of the running ads."""
     if check.kind != FetchKind.REFRESH or check.until is None or check.was_doubted:
         return False
-    values = {"domain": check.domain, "day": archive_day(check.until)}
-    return bool(2 * found_again > ask(raw, _SHOWN_SINCE, values).fetchall()[0].ads)
+    parameters = {"domain": check.domain, "day": archive_day(check.until)}
+    return bool(2 * found_again > ask(raw, _COUNT_SHOWN_SINCE, parameters).fetchall()[0].ads)
 
 
-def _tally(advertisers: list[Any]) -> Tally:
+def _sum_rows(rows: list[Any]) -> Tally:
     return Tally(
-        expected=sum(row.expected for row in advertisers),
-        missing=sum(row.missing for row in advertisers),
-        left=sum(row.found for row in advertisers if row.expected),
+        expected=sum(row.expected for row in rows),
+        missing=sum(row.missing for row in rows),
+        left=sum(row.found for row in rows if row.expected),
     )

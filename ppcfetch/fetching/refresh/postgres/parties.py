@@ -1,7 +1,11 @@
-"""Store who wants a check. `refresh/parties.py` has the rules, and explains what a party is.
+"""Store who wants a check (one update of a domain's ads), and pass on its cost when they leave.
 
-People are rows of `followers`. The other parties are listed under `wanted_by` in the job's task.
-That key is missing until one of them joins or withdraws: only the party that queued it is there.
+A party is anybody who can request a check: a user (`user:7`), their lists (`lists:7`) or schedule
+(`schedule:7`), an import or a command. `refresh.parties` has the rules.
+
+Users are rows of `followers`. The other, "background" parties are listed under `wanted_by` in the
+job's task. Until one of them joins or withdraws, that key is absent and the party that queued the
+check is implied.
 """
 
 import json
@@ -22,7 +26,8 @@ WHERE id = ANY(ARRAY(SELECT job_id FROM fetches WHERE id = ANY(CAST(:ids AS bigi
 ORDER BY id FOR UPDATE
 """)
 
-# Each job is looked up separately (OFFSET 0), so that no batch of an import reads the whole table.
+# One row per check, with the data for its `Parties`. Each job is looked up separately (OFFSET 0),
+# so that no batch of an import scans the whole table.
 _READ_PARTIES = text("""
 SELECT id, job_id, reason, asked_by, also_wanted, payer,
     task -> 'wanted_by' AS wanted_by, task -> 'confirmed_by' AS confirmed_by,
@@ -45,7 +50,7 @@ SET task = task || jsonb_build_object('wanted_by', CAST(:parties AS jsonb) -> CA
 WHERE id = ANY(CAST(:jobs AS bigint[]))
 """)
 
-# The flag outlasts the job, and older releases read nothing else.
+# Unlike `wanted_by`, this flag outlives the job, and it is all that older releases read.
 _MARK_ALSO_WANTED = text("""
 WITH wanted AS (
     SELECT id FROM fetches WHERE id = ANY(CAST(:ids AS bigint[])) AND NOT also_wanted
@@ -70,7 +75,7 @@ def read_parties(
 ) -> list[Parties]:
     """Return who wants each of the checks, by default only of the active ones."""
     rows = connection.execute(_READ_PARTIES, {"ids": fetch_ids, "with_ended": with_ended})
-    return [_parties_of(row) for row in rows]
+    return [_parse_parties(row) for row in rows]
 
 
 def lock_parties(
@@ -82,7 +87,7 @@ def lock_parties(
 
 
 def add_party(connection: Connection, fetch_ids: Sequence[int], party: str) -> None:
-    """Note that a list, a watch, an import or a command wants some active or stopped checks."""
+    """Add a background party to the given active or stopped checks."""
     checks = lock_parties(connection, fetch_ids, with_ended=True)
     joined = [check for check in checks if party not in check]
     _store_parties(connection, {check.job_id: (*check.background, party) for check in joined})
@@ -92,19 +97,19 @@ def add_party(connection: Connection, fetch_ids: Sequence[int], party: str) -> N
 def leave_checks(
     connection: Connection, checks: Sequence[Parties], leaving: Collection[str]
 ) -> list[Parties]:
-    """Leave locked checks, with their cost, to the others who want them.
+    """Withdraw the `leaving` parties from locked checks, and charge the remaining parties instead.
 
-    Return the checks that nobody else wants, or only people whose daily allowance is used up.
-    Those are unchanged, for the caller to end.
+    Return the checks that nobody else wants, or only users whose daily allowance is used up. These
+    are left unchanged, for the caller to end.
     """
-    unwanted, remaining = [], {}
+    unwanted, parties_by_job = [], {}
     for check in checks:
         excluded = [*leaving, *unable_to_take_over(connection, check, leaving)]
         if not check.is_wanted_by_others(excluded):
             unwanted.append(check)
             continue
         if (background := check.without(leaving).background) != check.background:
-            remaining[check.job_id] = background
+            parties_by_job[check.job_id] = background
         others = check.without(excluded)
         if payer := check.next_payer(excluded):
             others = replace(others, payer=payer.account or check.payer)
@@ -112,7 +117,7 @@ def leave_checks(
             connection.execute(_CHANGE_PAYER, {"job": check.job_id, **terms})
             connection.execute(_END_WAIT_FOR_PAYER, {"job": check.job_id, "limits": LIMIT_CODES})
         hand_over(connection, others)
-    _store_parties(connection, remaining)
+    _store_parties(connection, parties_by_job)
     return unwanted
 
 
@@ -121,7 +126,7 @@ def _store_parties(connection: Connection, by_job: Mapping[int, Sequence[str]]) 
         connection.execute(_STORE_PARTIES, {"jobs": list(by_job), "parties": json.dumps(by_job)})
 
 
-def _parties_of(row: Row[Any]) -> Parties:
+def _parse_parties(row: Row[Any]) -> Parties:
     return Parties(
         fetch_id=row.id,
         job_id=row.job_id,
@@ -137,6 +142,7 @@ def _parties_of(row: Row[Any]) -> Parties:
 
 
 def _queued_by(row: Row[Any]) -> str | None:
+    """Return the background party that queued a check, or None if a user requested it directly."""
     reason = FetchReason(row.reason)
     if reason is FetchReason.PERSON:
         return None
@@ -150,8 +156,8 @@ def _queued_by(row: Row[Any]) -> str | None:
 def _background_parties(row: Row[Any]) -> tuple[str, ...]:
     if row.wanted_by is not None:
         return tuple(row.wanted_by)
-    first = _queued_by(row)
+    queued_by = _queued_by(row)
     # Older releases set `also_wanted` for a repeated import too, which is not another party.
-    has_others = row.is_promoted_by_command if first == IMPORT else row.also_wanted
-    parties = (first,) if first else ()
+    has_others = row.is_promoted_by_command if queued_by == IMPORT else row.also_wanted
+    parties = (queued_by,) if queued_by else ()
     return (*parties, UNKNOWN) if has_others else parties

@@ -1,6 +1,8 @@
-"""Promotion: a check that waits in the bulk pool moves to the interactive pool for a person.
+"""Promote a check: move it from the bulk worker pool to the interactive pool, as a user waits.
 
-The check then counts towards that person's checks at once and daily allowance, whoever pays for it.
+A check is one update of a domain's ads. It is promoted by an explicit request, or sometimes by a
+mere visit to the domain's page. It then counts towards that user's concurrent checks and daily
+allowance, even if another user (the payer) is charged for its billed searches.
 """
 
 from enum import Enum, auto
@@ -17,7 +19,7 @@ from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 from ppcfetch.queue.postgres.kinds import promote
 
-_BACKGROUND = frozenset({FetchReason.IMPORT, FetchReason.SCHEDULE})
+_BULK_REASONS = frozenset({FetchReason.IMPORT, FetchReason.SCHEDULE})
 
 _READ_WAITING_CHECK = text("""
 SELECT reason, fetches.pages, promoted_at, jobs.state, pool, wait_reason,
@@ -28,13 +30,14 @@ WHERE fetches.id = :fetch AND fetches.state = 'active'
 
 _LOCK_JOB = text("SELECT id, requester FROM jobs WHERE id = :job FOR UPDATE")
 
-_NOTE_PROMOTION = text("""
+# `promoted_from` is set only for a visit, and holds the job's previous requester.
+_RECORD_PROMOTION = text("""
 UPDATE fetches SET promoted_at = clock_timestamp(), promoted_by = :user, promoted_from = :earlier
 WHERE id = :fetch AND promoted_at IS NULL
 """)
 
-# The person who has promoted the check is no longer a mere visitor.
-_NOTE_REQUEST = text("""
+# After an explicit request, the user who promoted the check is no longer a mere visitor.
+_CLEAR_VISITOR = text("""
 UPDATE fetches SET promoted_from = NULL
 WHERE id = :fetch AND promoted_from IS NOT NULL AND promoted_by = :user
 """)
@@ -49,25 +52,26 @@ class _Promotable(Enum):
 
 
 def _read_promotable(connection: Connection, fetch_id: int) -> _Promotable:
-    """Decide whether a check may be promoted. Pages and requests all go by this answer."""
+    """Decide whether a check may be promoted. Both the site's pages and requests use this rule."""
     check = connection.execute(_READ_WAITING_CHECK, {"fetch": fetch_id}).one_or_none()
-    if check is None or check.pool != Pool.BULK or check.pages or check.reason not in _BACKGROUND:
+    if check is None or check.pool != Pool.BULK or check.pages or check.reason not in _BULK_REASONS:
         return _Promotable.NO
-    has_spilled = check.promoted_at is not None
-    must_stay_in_share = check.is_billed and check.reason == FetchReason.SCHEDULE
+    was_demoted = check.promoted_at is not None
+    # A visit must not take a scheduled check out of the budget for automatic checks.
+    is_auto_billed = check.is_billed and check.reason == FetchReason.SCHEDULE
     needs_other_payer = check.wait_reason in LIMIT_CODES
-    if check.state != JobState.QUEUED or has_spilled or must_stay_in_share or needs_other_payer:
+    if check.state != JobState.QUEUED or was_demoted or is_auto_billed or needs_other_payer:
         return _Promotable.ON_REQUEST
     return _Promotable.ON_VISIT_OR_REQUEST
 
 
 def is_unbegun_background_work(fetch: Fetch) -> bool:
     """Return whether a check of a list, an import or the schedule has yet to read a page."""
-    return not fetch.pages and fetch.reason in _BACKGROUND
+    return not fetch.pages and fetch.reason in _BULK_REASONS
 
 
 def awaits_visit(connection: Connection, fetch_id: int) -> bool:
-    """Return whether a check waits in the bulk pool such that opening its page may promote it."""
+    """Return whether opening the domain's page may promote this check."""
     return _read_promotable(connection, fetch_id) is _Promotable.ON_VISIT_OR_REQUEST
 
 
@@ -79,11 +83,11 @@ def promotion_refusal(
     at_once: int | None,
     per_day: int | None,
 ) -> NotAllowedNow | None:
-    """Return the limit that keeps a person from promoting a check, if any.
+    """Return the error for the limit that keeps a user from promoting a check, or None.
 
-    No limit applies to a check that needs no promotion, or that the person has already requested.
-    The exception is a check that waits for another payer: taking it over needs a free place among
-    the person's checks at once.
+    `at_once` limits concurrent checks, and `per_day` daily pages. Neither applies if the check
+    needs no promotion or the user has already requested it. However, taking over a check that is
+    blocked by another payer's limit is always subject to `at_once`.
     """
     needs_promotion = _read_promotable(connection, fetch_id) is not _Promotable.NO
     if needs_promotion and not is_requester(connection, fetch_id, user_id):
@@ -94,42 +98,42 @@ def promotion_refusal(
 
 
 def require_room_to_promote(connection: Connection, request: Request, fetch: Fetch) -> None:
-    """Lock a check's job, and raise NotAllowedNow if promoting it would exceed a person's limit."""
+    """Lock a check's job, and raise NotAllowedNow if promoting it would exceed a user's limit."""
     connection.execute(_LOCK_JOB, {"job": fetch.job_id})
-    if refusal := _refusal_of(connection, request, fetch):
+    if refusal := _limit_error(connection, request, fetch):
         raise refusal
 
 
 def promote_on_visit(connection: Connection, request: Request, fetch: Fetch) -> None:
-    """Change the pool and the turn of a check that awaits a visit, and nothing else of its job."""
+    """Promote a check for a visitor if allowed, changing only its job's pool and queue position."""
     job = connection.execute(_LOCK_JOB, {"job": fetch.job_id}).one_or_none()
-    if job and awaits_visit(connection, fetch.id) and not _refusal_of(connection, request, fetch):
+    if job and awaits_visit(connection, fetch.id) and not _limit_error(connection, request, fetch):
         promote(connection, job.id, request.requester, keeps_backoff=True)
-        values = {"fetch": fetch.id, "user": request.asked_by, "earlier": job.requester}
-        connection.execute(_NOTE_PROMOTION, values)
+        parameters = {"fetch": fetch.id, "user": request.asked_by, "earlier": job.requester}
+        connection.execute(_RECORD_PROMOTION, parameters)
         add_requester(connection, fetch.id, request.asked_by)
 
 
 def promote_on_request(connection: Connection, request: Request, fetch: Fetch) -> None:
     """Make a check interactive and due now, for a button, the API or a command.
 
-    Keeping a check running that has begun costs a person nothing until it is handed over to them.
+    Joining a check that has already begun is free, until the user who is charged withdraws.
     """
-    values = {"fetch": fetch.id, "user": request.asked_by, "earlier": None}
-    is_by_command = request.asked_by is None and fetch.reason in _BACKGROUND
+    parameters = {"fetch": fetch.id, "user": request.asked_by, "earlier": None}
+    is_by_command = request.asked_by is None and fetch.reason in _BULK_REASONS
     is_promotion = is_by_command or _read_promotable(connection, fetch.id) is not _Promotable.NO
     if fetch.job_id:
         promote(connection, fetch.job_id, request.requester)
     if is_promotion:
-        connection.execute(_NOTE_PROMOTION, values)
-    connection.execute(_NOTE_REQUEST, values)
+        connection.execute(_RECORD_PROMOTION, parameters)
+    connection.execute(_CLEAR_VISITOR, parameters)
 
 
 def count_as_promoted(connection: Connection, fetch_id: int, user_id: int) -> None:
-    """Count a check towards a person's daily allowance, unless somebody has promoted it before."""
-    connection.execute(_NOTE_PROMOTION, {"fetch": fetch_id, "user": user_id, "earlier": None})
+    """Count a check towards a user's daily allowance, unless somebody has promoted it before."""
+    connection.execute(_RECORD_PROMOTION, {"fetch": fetch_id, "user": user_id, "earlier": None})
 
 
-def _refusal_of(connection: Connection, request: Request, fetch: Fetch) -> NotAllowedNow | None:
+def _limit_error(connection: Connection, request: Request, fetch: Fetch) -> NotAllowedNow | None:
     limits = {"at_once": request.limit, "per_day": request.pages_per_day}
     return promotion_refusal(connection, fetch.id, request.asked_by, **limits)

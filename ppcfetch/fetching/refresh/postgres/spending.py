@@ -1,4 +1,9 @@
-"""What a check's price depends on, and how many of a provider's searches a person may still use."""
+"""Read the cost of a check (one update of a domain's ads), and what a user may still spend.
+
+Both are measured in searches: the requests that a provider such as SerpApi bills against our
+monthly plan. The table `spending` records each search with a purpose: "ordinary" within a check's
+default limit, "agreed" beyond that limit, or "automatic" for scheduled work.
+"""
 
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, fields
@@ -13,33 +18,34 @@ from ppcfetch.fetching.refresh.fetch import Fetch, WalkScope
 from ppcfetch.fetching.refresh.price import TRIED_AGAIN_AFTER, Price, Size, price_check
 from ppcfetch.words import _
 
-_AGREED_PART = 10
-"""Without a daily allowance, a person who is no operator may agree to a tenth of the plan."""
+_AGREED_PLAN_DIVISOR = 10
+"""Without a daily allowance, a user other than an operator may agree to a tenth of the plan."""
 
 SHARE_USED = _(
     "The automatic checks of its watcher have used their share of the plan. It continues when"
     " searches are spare or the plan renews."
 )
-_DAY_USED = _(
+_DAILY_LIMIT_MESSAGE = _(
     "The person who requested it has used their allowance of searches for 24 hours. It continues"
     " when some are free again."
 )
-_MONTH_USED = _(
+_MONTHLY_LIMIT_MESSAGE = _(
     "The person who agreed to it has used their allowance, a tenth of the plan. It continues when"
     " the plan renews, or when an operator or somebody with searches left agrees."
 )
 PAYER_LIMITS: Mapping[WaitReason, str] = {
     WaitReason.SHARE: SHARE_USED,
-    WaitReason.DAILY_ALLOWANCE: _DAY_USED,
-    WaitReason.MONTHLY_ALLOWANCE: _MONTH_USED,
+    WaitReason.DAILY_ALLOWANCE: _DAILY_LIMIT_MESSAGE,
+    WaitReason.MONTHLY_ALLOWANCE: _MONTHLY_LIMIT_MESSAGE,
 }
-"""The limits of a job's payer, each with its sentence. Another person may take such a job over."""
+"""The message for each limit of a job's paying user. Another user may take over a blocked job."""
 LIMIT_CODES = [str(limit) for limit in PAYER_LIMITS]
-"""The same as `jobs.wait_reason` has them."""
+"""Those limits as stored in `jobs.wait_reason`."""
 
-# A stopped check proves nothing about the next one if the archive has fewer ads now, or if its
-# list was out of order.
-_SIZES = text("""
+# One row per domain, with the fields of `Size`. `tried_pages` ignores a stopped check if the
+# archive has fewer ads now or its listing was out of order: it then predicts nothing about the next
+# check.
+_SELECT_SIZES = text("""
 SELECT asked.domain, clock_timestamp() AS now, mark, walked_at, checked_at, ads, agreed_ads,
     short_requests, doubted_from, partly_read_ads, partly_read_mark, tried_pages, early_count
 FROM unnest(CAST(:domains AS text[])) AS asked (domain)
@@ -61,7 +67,7 @@ LEFT JOIN LATERAL (
 ) tried ON true
 """)
 
-_USED = text("""
+_SUM_SPENDING = text("""
 SELECT (SELECT operator FROM users WHERE id = :user) AS is_operator,
     (SELECT CAST(value AS jsonb) ->> :name FROM facts WHERE name = 'shares') AS share,
     coalesce(sum(searches) FILTER (WHERE sent_at > :yesterday), 0) AS today,
@@ -74,65 +80,72 @@ FROM spending WHERE user_id = :user AND sent_at BETWEEN least(:began, :yesterday
 
 @dataclass(frozen=True, slots=True)
 class Allowance:
-    """The searches that a person has left; None where there is no limit."""
+    """The searches that a user has left; None where there is no limit."""
 
     today: int | None = None
     agreed: int | None = None
-    """In the plan's period, beyond the ordinary searches of each check."""
+    """The searches left in this billing period for checks beyond their default limit."""
     automatic: int | None = None
-    """In the plan's period, for the person's watches, lists and alerts."""
+    """The searches left in this billing period for the user's watches, lists and alerts."""
 
     def left(self, ordinary: int = 0) -> int | None:
-        """Return how many the person can pay of a check that has `ordinary` searches left."""
+        """Return how much the user can spend on a check that has `ordinary` searches left."""
         return self.today if self.agreed is None else self.agreed + max(ordinary, 0)
 
     def refusal(self, purpose: str, searches: int) -> str | None:
-        """Return why the person cannot pay for some searches with a purpose of `spending`."""
+        """Return the message for the limit that these searches would exceed, or None."""
         limit = self.limit_reached(purpose, searches)
         return limit and PAYER_LIMITS[limit]
 
     def limit_reached(self, purpose: str, searches: int) -> WaitReason | None:
-        """Return the code of `refusal`."""
+        """Return the first limit that these searches would exceed, or None."""
         limits = (
             (self.today, WaitReason.DAILY_ALLOWANCE),
             (self.agreed if purpose == "agreed" else None, WaitReason.MONTHLY_ALLOWANCE),
             (self.automatic if purpose == "automatic" else None, WaitReason.SHARE),
         )
-        return next((why for left, why in limits if left is not None and left < searches), None)
+        return next(
+            (
+                reason
+                for remaining, reason in limits
+                if remaining is not None and remaining < searches
+            ),
+            None,
+        )
 
 
 def read_allowance(
     connection: Connection, quota: Quota, user_id: int | None, per_day: int | None
 ) -> Allowance:
-    """Return what a person has left under `PPCFETCH_PAGES_PER_DAY`. Commands have no limit."""
+    """Return a user's remaining searches, given the daily limit. Commands have no limit."""
     if user_id is None:
         return Allowance()
     now = connection.execute(text("SELECT clock_timestamp()")).scalar_one()
     times = {"now": now, "yesterday": now - timedelta(days=1), "began": quota.began_at or now}
-    used = connection.execute(_USED, {"user": user_id, "name": str(user_id), **times}).one()
-    tenth = (quota.per_month or quota.left_at_start) // _AGREED_PART
+    used = connection.execute(_SUM_SPENDING, {"user": user_id, "name": str(user_id), **times}).one()
+    max_agreed = (quota.per_month or quota.left_at_start) // _AGREED_PLAN_DIVISOR
     return Allowance(
         today=per_day and max(per_day - used.today, 0),
-        agreed=None if per_day or used.is_operator else max(tenth - used.agreed, 0),
+        agreed=None if per_day or used.is_operator else max(max_agreed - used.agreed, 0),
         automatic=used.share and max(int(used.share) - used.automatic, 0),
     )
 
 
 def read_sizes(connection: Connection, domains: Collection[str]) -> Mapping[str, Size]:
-    """Return the size of each of the domains, known or not."""
+    """Return the facts that determine each domain's cost, with defaults for unknown domains."""
     ordinary = read_ordinary_searches(connection)
     names = [field.name for field in fields(Size) if field.name != "ordinary"]
-    values = {"domains": list(domains), "tried_again_after": TRIED_AGAIN_AFTER}
+    parameters = {"domains": list(domains), "tried_again_after": TRIED_AGAIN_AFTER}
     return {
         row["domain"]: Size(
             ordinary=ordinary, **{name: row[name] for name in names if row[name] is not None}
         )
-        for row in connection.execute(_SIZES, values).mappings()
+        for row in connection.execute(_SELECT_SIZES, parameters).mappings()
     }
 
 
 def read_price(
     connection: Connection, domain: str, reach: WalkScope, running: Fetch | None = None
 ) -> Price:
-    """Return the price of a domain's next check, or of the rest of the `running` one."""
+    """Return the cost of a domain's next check, or the remaining cost of the check `running`."""
     return price_check(read_sizes(connection, [domain])[domain], reach, running)

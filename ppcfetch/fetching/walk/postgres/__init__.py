@@ -1,1 +1,1 @@
-"""The fenced write of an archive page. Start at `page_write`."""
+"""Store the ad archive's pages in PostgreSQL, under the job's lease. Start at `page_write`."""

@@ -1,4 +1,4 @@
-"""The columns of the table `ads` that an archive page writes, and their values."""
+"""Convert between `StoredAd` and the columns of the table `ads` that `page_write` writes."""
 
 from collections.abc import Callable, Mapping
 from typing import Any
@@ -22,12 +22,13 @@ _COLUMNS: Mapping[str, Callable[[StoredAd], object]] = {
     "last_fetch_id": lambda stored: stored.last_fetch_id,
     "changed_fetch_id": lambda stored: stored.changed_fetch_id,
 }
-_WRITTEN_ONCE = {"advertiser_id", "creative_id", "first_fetch_id"}
+_IMMUTABLE_COLUMNS = {"advertiser_id", "creative_id", "first_fetch_id"}
 
 AD_COLUMNS = ", ".join(_COLUMNS)
 AD_UPDATES = ", ".join(
-    f"{column} = excluded.{column}" for column in _COLUMNS if column not in _WRITTEN_ONCE
+    f"{column} = excluded.{column}" for column in _COLUMNS if column not in _IMMUTABLE_COLUMNS
 )
+"""The assignments for the `ON CONFLICT DO UPDATE SET` clause of an upsert."""
 
 
 def make_row(stored: StoredAd) -> Mapping[str, object]:

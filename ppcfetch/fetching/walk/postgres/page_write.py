@@ -1,14 +1,15 @@
-"""The fenced write of an archive page: its ads, counters and checkpoint, or nothing.
+"""Store one page from the ad archive atomically: its ads, the counters and the job's checkpoint.
 
-Everybody locks in this order: jobs by ID, the domain, advertisers by ID, the fetch. While the
-domain's row is locked nobody else can write its ads or counters, so what is read here is still true
-when the changes are stored. Advertisers are shared between domains: they are written in the order
-of their IDs, and only if they are new or renamed.
+`run_job` calls this for each page of a check (a fetch: one update of a domain's ads). The write is
+rejected if the worker has lost the job's lease.
 
-No statement may read more than the rows of the page, whatever the planner believes. So rows are
-looked up one by one, which LATERAL with OFFSET 0 enforces: a domain that is new to the statistics
-looks tiny. And statements are planned at each run: for a tiny table any index will do, but a plan
-that kept the wrong one would read the whole domain later.
+The lock order is: jobs by ID, the domain, advertisers by ID, the fetch. The domain's lock protects
+its ads and counters between our read and our write. Advertisers are shared between domains, so they
+are written only if new or renamed.
+
+No statement may read more than the page's rows, but a domain that is new to the statistics looks
+tiny to the planner. So LATERAL with OFFSET 0 forces one lookup per row. Query plans are not cached:
+an index chosen while the table was tiny could later scan the whole domain.
 """
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
@@ -36,8 +37,9 @@ from ppcfetch.verdicts.store import MARKED_OTHER
 
 _PLAN_AT_EACH_RUN = b"SET LOCAL plan_cache_mode = force_custom_plan"
 
-# No ad that was first shown before `new_from` can be new. The last complete check is no older than
-# the last full walk, and a day is added for whole days.
+# Locks the domain, and returns the thresholds for `_pending_ads`. No ad first shown before
+# `new_from` can be new: the last complete check is no older than the last full check, and a day is
+# added for rounding. `others` are the advertisers marked as somebody else's account.
 _LOCK_DOMAIN = f"""
 SELECT least(checked_at, walked_at, now(), (SELECT asked_at FROM fetches WHERE id = %(fetch)s))
         - CASE WHEN checked_at IS NULL THEN {RECENT.days + 1} ELSE {LATE.days + 1} END
@@ -47,7 +49,7 @@ SELECT least(checked_at, walked_at, now(), (SELECT asked_at FROM fetches WHERE i
 FROM domains WHERE domain = %(domain)s FOR NO KEY UPDATE
 """.encode()  # noqa: S608 -- our own text
 
-_STORED_ADS = f"""
+_SELECT_ADS = f"""
 SELECT stored.* FROM json_populate_recordset(NULL::ads, %(rows)s) page
 CROSS JOIN LATERAL (
     SELECT {AD_COLUMNS} FROM ads
@@ -57,7 +59,7 @@ CROSS JOIN LATERAL (
 ) stored
 """.encode()  # noqa: S608 -- our own names
 
-_STORED_ADVERTISERS = b"""
+_SELECT_ADVERTISERS = b"""
 SELECT stored.*, here.ads IS NOT NULL AS is_in_domain
 FROM json_populate_recordset(NULL::advertisers, %(rows)s) page
 CROSS JOIN LATERAL (
@@ -70,22 +72,22 @@ LEFT JOIN LATERAL (
 ) here ON true
 """
 
-_WRITTEN_BEFORE = b"""
+_SELECT_LOGGED_PAGE = b"""
 SELECT log.new, log.changed, fetches.found, fetches.barren
 FROM page_log log JOIN fetches ON fetches.job_id = log.job_id
 WHERE log.job_id = %(job)s AND log.page = %(pages)s + 1 AND log.fence = %(fence)s
 """
 
-_ADD_ADS = f"""
+_INSERT_ADS = f"""
 INSERT INTO ads (domain, {AD_COLUMNS})
 SELECT %(domain)s, {AD_COLUMNS} FROM json_populate_recordset(NULL::ads, %(rows)s)
 """.encode()  # noqa: S608 -- our own names
 
 _RUNNING_FROM = start_of_sql(f"{archive_day_sql('checked_at')} - {LAG.days - 1}")
 
-# With `resumed_after`, judging need not go through the running ads to find those that had stopped.
-_STORE_ADS = (
-    _ADD_ADS
+# `resumed_after` flags ads that had stopped, so that later analysis need not scan all running ads.
+_UPSERT_ADS = (
+    _INSERT_ADS
     + f"""
 ON CONFLICT (domain, advertiser_id, creative_id) DO UPDATE SET
     {AD_UPDATES},
@@ -98,13 +100,13 @@ ON CONFLICT (domain, advertiser_id, creative_id) DO UPDATE SET
 """.encode()  # noqa: S608 -- our own text
 )
 
-_NOTE_PENDING = b"""
+_INSERT_PENDING_ADS = b"""
 INSERT INTO pending_ads (domain, advertiser_id, creative_id, first_shown, may_warn)
 SELECT %(domain)s, advertiser_id, creative_id, first_shown, may_warn
 FROM json_populate_recordset(NULL::pending_ads, %(rows)s)
 """
 
-_STORE_NAMES = b"""
+_UPSERT_NAMES = b"""
 INSERT INTO advertisers (advertiser_id, name)
 SELECT advertiser_id, name FROM json_populate_recordset(NULL::advertisers, %(rows)s)
 ORDER BY advertiser_id
@@ -113,7 +115,7 @@ ON CONFLICT (advertiser_id) DO UPDATE SET name = coalesce(excluded.name, adverti
 
 _ACTIVE_FROM = start_of_sql(f"{archive_day_sql('checked_at')} - {ACTIVE.days - 1}")
 
-_COUNT_ADVERTISERS = b"""
+_UPDATE_ADVERTISER_COUNTS = b"""
 INSERT INTO domain_advertisers AS stored
     (domain, advertiser_id, ads, first_shown, last_shown, seen_in, came_later)
 SELECT %(domain)s, advertiser_id, ads, first_shown, last_shown, %(fetch)s,
@@ -127,9 +129,9 @@ ON CONFLICT (domain, advertiser_id) DO UPDATE SET
     seen_in = excluded.seen_in
 """
 
-# An ad is back if it was not active at the last check, and now would have been. Another target that
-# lists it may have noticed the end of the same pause.
-_NOTE_RESUMED = f"""
+# An ad has resumed if it was not active at the last check, but would be with its new date. The
+# check of another domain or advertiser that lists the ad may already have recorded this.
+_INSERT_RESUMED_ADS = f"""
 INSERT INTO resumed_ads (domain, advertiser_id, creative_id, shown_at, found_at)
 SELECT domain, advertiser_id, creative_id, shown_at, clock_timestamp()
 FROM domains, json_to_recordset(%(rows)s)
@@ -143,7 +145,7 @@ WHERE domain = %(domain)s AND paused_at < {_ACTIVE_FROM} AND shown_at >= {_ACTIV
     )
 """.encode()  # noqa: S608 -- our own text
 
-_COUNT_DAYS = b"""
+_UPDATE_DAY_COUNTS = b"""
 INSERT INTO ad_days AS stored (domain, advertiser_id, format, day, started, ended)
 SELECT %(domain)s, advertiser_id, format, day, started, ended
 FROM json_populate_recordset(NULL::ad_days, %(rows)s)
@@ -152,7 +154,7 @@ ON CONFLICT (domain, advertiser_id, day, format) DO UPDATE SET
     ended = stored.ended + excluded.ended
 """
 
-_COUNT_DOMAIN = b"""
+_UPDATE_DOMAIN_COUNTS = b"""
 UPDATE domains SET
     ads = ads + %(new)s,
     text_ads = text_ads + %(text_ads)s,
@@ -170,7 +172,9 @@ VALUES (%(job)s, %(pages)s + 1, %(fence)s, %(holder)s, %(cursor_in)s, %(cursor)s
     %(ads)s, %(new)s, %(changed)s)
 """
 
-_COUNT_FETCH = b"""
+# Adds the page to the check's counters. `barren` counts consecutive pages without a further ad.
+# `start_mark`, set by the first page, is the time back to which the next check must read.
+_UPDATE_FETCH_COUNTS = b"""
 UPDATE fetches SET
     pages = pages + 1,
     found = found + %(found)s,
@@ -205,33 +209,35 @@ class PostgresPages:
         engine: Engine,
         after_walk: Callable[[Connection, str], object] = lambda _connection, _domain: None,
     ) -> None:
-        """Keep what else to do for a domain in the transaction that ends its walk."""
+        """`after_walk` is called with the domain, in the transaction that stores the last page."""
         self._engine = engine
         self._after_walk = after_walk
 
     def write_page(self, lease: Lease, page: ArchivePage, checkpoint: Checkpoint) -> Progress:
-        """Store a page as the port says, in one transaction of three round trips."""
+        """Store a page and its checkpoint, in one transaction of three round trips."""
         task = WalkTask.from_json(lease.job.task)
-        values = _values(lease, page, checkpoint, task)
+        parameters = _query_parameters(lease, page, checkpoint, task)
         with translated(), self._engine.connect() as connection:
             with connection.begin(), driver(connection) as raw:
-                locked = _lock_and_read(raw, page.ads, values)
+                locked = _lock_and_read(raw, page.ads, parameters)
                 if locked is None:
-                    return _progress(lease, checkpoint, _written_before(raw, values))
+                    return _progress(lease, checkpoint, _read_logged_counts(raw, parameters))
                 known, domain = locked
                 changed = changes(page.ads, known, task.fetch_id)
                 if page.advertiser:
                     store_profile(connection, page.advertiser)
-                if resumed := list(_long_unseen(changed, known)):
-                    _send(raw, _NOTE_RESUMED, values, resumed)
-                counts = _store(raw, changed, values, list(_perhaps_new(changed, known, domain)))
+                if resumed := list(_possibly_resumed(changed, known)):
+                    _send_rows(raw, _INSERT_RESUMED_ADS, parameters, resumed)
+                counts = _write_changes(
+                    raw, changed, parameters, list(_pending_ads(changed, known, domain))
+                )
                 if checkpoint.ended:
                     close_fetches(connection, [lease.job.id], saw_all=checkpoint.saw_all)
                     self._after_walk(connection, task.domain.name)
             return _progress(lease, checkpoint, counts)
 
 
-def _values(
+def _query_parameters(
     lease: Lease, page: ArchivePage, checkpoint: Checkpoint, task: WalkTask
 ) -> dict[str, Any]:
     """Return the parameters that do not depend on what is stored."""
@@ -255,53 +261,53 @@ def _values(
 
 
 def _lock_and_read(
-    raw: Raw, page: Sequence[Ad], values: Mapping[str, Any]
+    raw: Raw, page: Sequence[Ad], parameters: Mapping[str, Any]
 ) -> tuple[Known, Any] | None:
-    """Move the job and lock the domain; return what is known, and which ads may be new.
+    """Advance the job and lock the domain; return the stored data and the `_LOCK_DOMAIN` row.
 
-    Return None if the job is not as leased.
+    Return None if the job's row no longer matches the lease.
     """
     ad_keys = [{"advertiser_id": ad.advertiser_id, "creative_id": ad.creative_id} for ad in page]
-    advertiser_keys = [{"advertiser_id": each} for each in {ad.advertiser_id for ad in page}]
+    advertiser_keys = [{"advertiser_id": id_} for id_ in {ad.advertiser_id for ad in page}]
     with raw.pipeline():
         raw.execute(_PLAN_AT_EACH_RUN)
-        moved = ask(raw, STEP, values)
-        domain = ask(raw, _LOCK_DOMAIN, values)
-        ads = _send(raw, _STORED_ADS, values, ad_keys)
-        advertisers = _send(raw, _STORED_ADVERTISERS, values, advertiser_keys)
-    if moved.rowcount != 1:
+        job_update = ask(raw, STEP, parameters)
+        domain = ask(raw, _LOCK_DOMAIN, parameters)
+        ads = _send_rows(raw, _SELECT_ADS, parameters, ad_keys)
+        advertisers = _send_rows(raw, _SELECT_ADVERTISERS, parameters, advertiser_keys)
+    if job_update.rowcount != 1:
         return None
-    owners = advertisers.fetchall()
+    advertiser_rows = advertisers.fetchall()
     known = Known(
         ads={(row.advertiser_id, row.creative_id): read_row(row) for row in ads.fetchall()},
-        names={row.advertiser_id: row.name for row in owners},
-        in_domain={row.advertiser_id for row in owners if row.is_in_domain},
+        names={row.advertiser_id: row.name for row in advertiser_rows},
+        in_domain={row.advertiser_id for row in advertiser_rows if row.is_in_domain},
     )
     return known, domain.fetchall()[0]
 
 
-def _written_before(raw: Raw, values: Mapping[str, Any]) -> _Counts:
-    """Return the counts of a write that was committed although its answer was lost."""
+def _read_logged_counts(raw: Raw, parameters: Mapping[str, Any]) -> _Counts:
+    """Return the counts of a committed write whose result was lost; otherwise raise LeaseLost."""
     row = None
-    if ask(raw, STORED_BEFORE, values).fetchone():
-        row = ask(raw, _WRITTEN_BEFORE, values).fetchone()
+    if ask(raw, STORED_BEFORE, parameters).fetchone():
+        row = ask(raw, _SELECT_LOGGED_PAGE, parameters).fetchone()
     if row is None:
-        raise LeaseLost(f"job {values['job']} has been leased again or cancelled")
+        raise LeaseLost(f"job {parameters['job']} has been leased again or cancelled")
     return row.new, row.changed, row.found, row.barren
 
 
-def _long_unseen(page: PageChanges, known: Known) -> Iterator[Mapping[str, Any]]:
-    """Yield the ads that may have had a pause. Perhaps the domain was only not checked."""
+def _possibly_resumed(page: PageChanges, known: Known) -> Iterator[Mapping[str, Any]]:
+    """Yield ads whose last-shown time jumped by 30 days or more: a gap in showings or in checks."""
     for ad in (stored.ad for stored in page.ads):
         before = known.ads.get((ad.advertiser_id, ad.creative_id))
-        paused = before and before.ad.last_shown
-        if paused and ad.last_shown and ad.last_shown - paused >= ACTIVE:
+        paused_at = before and before.ad.last_shown
+        if paused_at and ad.last_shown and ad.last_shown - paused_at >= ACTIVE:
             key = {"advertiser_id": ad.advertiser_id, "creative_id": ad.creative_id}
-            yield {**key, "paused_at": paused, "shown_at": ad.last_shown}
+            yield {**key, "paused_at": paused_at, "shown_at": ad.last_shown}
 
 
-def _perhaps_new(page: PageChanges, known: Known, domain: Any) -> Iterator[Mapping[str, Any]]:
-    """Yield the ads that were not stored before, and began recently or run for somebody else."""
+def _pending_ads(page: PageChanges, known: Known, domain: Any) -> Iterator[Mapping[str, Any]]:
+    """Yield the newly found ads that may be news: begun recently, or run by somebody else."""
     for ad in (stored.ad for stored in page.ads):
         is_recent = ad.first_shown is not None and ad.first_shown >= domain.new_from
         is_running = ad.last_shown is not None and ad.last_shown >= domain.running_from
@@ -311,12 +317,15 @@ def _perhaps_new(page: PageChanges, known: Known, domain: Any) -> Iterator[Mappi
             yield {**key, "first_shown": ad.first_shown or ad.last_shown, "may_warn": may_warn}
 
 
-def _store(
-    raw: Raw, page: PageChanges, values: Mapping[str, Any], started: Sequence[Mapping[str, Any]]
+def _write_changes(
+    raw: Raw,
+    page: PageChanges,
+    parameters: Mapping[str, Any],
+    pending_ads: Sequence[Mapping[str, Any]],
 ) -> _Counts:
-    """Write the ads and all counters; return what `Progress` says of them."""
+    """Write the ads and all counters; return the counts for `Progress`."""
     counts = {
-        **values,
+        **parameters,
         "found": page.found,
         "new": page.new,
         "changed": page.changed,
@@ -325,15 +334,15 @@ def _store(
         "video_ads": page.formats[AdFormat.VIDEO],
         "new_advertisers": page.new_advertisers,
     }
-    names = [{"advertiser_id": each, "name": name} for each, name in page.names.items()]
+    names = [{"advertiser_id": id_, "name": name} for id_, name in page.names.items()]
     advertisers = [
         {
-            "advertiser_id": each,
-            "ads": a.ads,
-            "first_shown": a.first_shown,
-            "last_shown": a.last_shown,
+            "advertiser_id": id_,
+            "ads": change.ads,
+            "first_shown": change.first_shown,
+            "last_shown": change.last_shown,
         }
-        for each, a in page.advertisers.items()
+        for id_, change in page.advertisers.items()
     ]
     days = (
         {
@@ -348,26 +357,26 @@ def _store(
     )
     with raw.pipeline():
         # Looking for conflicts costs a search for each row, and new ads have none.
-        statement = _ADD_ADS if page.new == len(page.ads) else _STORE_ADS
-        _send(raw, statement, values, map(make_row, page.ads))
-        if started:
-            _send(raw, _NOTE_PENDING, values, started)
+        statement = _INSERT_ADS if page.new == len(page.ads) else _UPSERT_ADS
+        _send_rows(raw, statement, parameters, map(make_row, page.ads))
+        if pending_ads:
+            _send_rows(raw, _INSERT_PENDING_ADS, parameters, pending_ads)
         if names:
-            _send(raw, _STORE_NAMES, values, names)
-        _send(raw, _COUNT_ADVERTISERS, values, advertisers)
-        _send(raw, _COUNT_DAYS, values, days)
-        ask(raw, _COUNT_DOMAIN, counts)
+            _send_rows(raw, _UPSERT_NAMES, parameters, names)
+        _send_rows(raw, _UPDATE_ADVERTISER_COUNTS, parameters, advertisers)
+        _send_rows(raw, _UPDATE_DAY_COUNTS, parameters, days)
+        ask(raw, _UPDATE_DOMAIN_COUNTS, counts)
         ask(raw, _LOG_PAGE, counts)
-        counted = ask(raw, _COUNT_FETCH, counts)
-    fetch = counted.fetchall()[0]
+        fetch_update = ask(raw, _UPDATE_FETCH_COUNTS, counts)
+    fetch = fetch_update.fetchall()[0]
     return page.new, page.changed, fetch.found, fetch.barren
 
 
-def _send(
-    raw: Raw, statement: bytes, values: Mapping[str, Any], rows: Iterable[Mapping[str, Any]]
+def _send_rows(
+    raw: Raw, statement: bytes, parameters: Mapping[str, Any], rows: Iterable[Mapping[str, Any]]
 ) -> Cursor:
     """Send a statement with rows as JSON: PostgreSQL knows the types of its columns."""
-    return ask(raw, statement, {**values, "rows": msgspec.json.encode([*rows]).decode()})
+    return ask(raw, statement, {**parameters, "rows": msgspec.json.encode([*rows]).decode()})
 
 
 def _progress(lease: Lease, checkpoint: Checkpoint, counts: _Counts) -> Progress:

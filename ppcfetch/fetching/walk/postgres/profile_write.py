@@ -6,7 +6,7 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.archive.ad import Advertiser
 
-_STORE = text("""
+_UPSERT_PROFILE = text("""
 INSERT INTO advertisers AS stored
     (advertiser_id, name, legal_name, country, verified, political, profile_at)
 VALUES (:advertiser_id, :name, :legal_name, :country, :is_verified, :is_political, now())
@@ -21,8 +21,8 @@ ON CONFLICT (advertiser_id) DO UPDATE SET
 
 
 def store_profile(connection: Connection, advertiser: Advertiser) -> None:
-    """Store a profile. Names and the country stay if the archive has left them out.
+    """Store a profile, keeping the stored names and country if the archive has omitted them.
 
-    A source that says nothing about verification says nothing about politics either.
+    A source that omits `is_verified` does not report `is_political` either, so that is kept too.
     """
-    connection.execute(_STORE, asdict(advertiser))
+    connection.execute(_UPSERT_PROFILE, asdict(advertiser))
