@@ -121,19 +121,19 @@ class ArchiveClient:
             query = replace(query, region=country)
         egress, deadline = self._begin(via)
         try:
-            return self._believable_page(egress, query, cursor, deadline)
+            return self._verified_page(egress, query, cursor, deadline)
         except ArchiveChanged:
             if self._format_change_delay:
-                self._confirm(egress, deadline, afresh=True)
+                self._rule_out_block(egress, deadline, afresh=True)
             raise
 
-    def _believable_page(
+    def _verified_page(
         self, egress: Route, query: Query, cursor: str | None, deadline: float
     ) -> ArchivePage:
         try:
             page = self._page(egress, query, cursor, deadline)
         except EmptyBody:
-            self._confirm(egress, deadline, afresh=query.expects_ads)
+            self._rule_out_block(egress, deadline, afresh=query.expects_ads)
             self._on_extra(egress.name)
             try:
                 page = self._page(egress, query, cursor, deadline)
@@ -152,7 +152,7 @@ class ArchiveClient:
         egress, deadline = self._begin(via)
         details = self._send(egress, details_of(advertiser_id, creative_id), deadline)
         if details is None:
-            self._confirm(egress, deadline)
+            self._rule_out_block(egress, deadline)
             raise PreviewGone(_("The archive gives no details for this ad."))
         return details
 
@@ -194,10 +194,10 @@ class ArchiveClient:
         try:
             result = self._send(egress, request, deadline)
         except EmptyBody:
-            self._confirm(egress, deadline, afresh=afresh)
+            self._rule_out_block(egress, deadline, afresh=afresh)
             raise
         if result is None:
-            self._confirm(egress, deadline, afresh=afresh)
+            self._rule_out_block(egress, deadline, afresh=afresh)
         return result
 
     def hurry(self) -> None:
@@ -224,11 +224,11 @@ class ArchiveClient:
         egress = self._egresses[via or next(iter(self._egresses))]
         deadline = time.monotonic() + self._timeout.total_seconds()
         if self._is_on_trial(egress.name):
-            self._confirm(egress, deadline, afresh=True)
+            self._rule_out_block(egress, deadline, afresh=True)
         return egress, deadline
 
-    def _confirm(self, egress: Route, deadline: float, *, afresh: bool = False) -> None:
-        """Raise if the egress is silently blocked. Ads from any country prove that it is not."""
+    def _rule_out_block(self, egress: Route, deadline: float, *, afresh: bool = False) -> None:
+        """Raise if the egress is silently blocked. Ads from any country prove it is not."""
         with suppress(ControlHasNoAds):
             self._confirm_no_ads(egress, deadline, afresh=afresh)
 

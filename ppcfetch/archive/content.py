@@ -61,7 +61,7 @@ class Picture:
 
 @dataclass(frozen=True, slots=True)
 class AdContent:
-    """The content of one preview. Both fields are None if there was nothing to extract."""
+    """The content of one preview. Both fields are None if it shows nothing that we can read."""
 
     words: Words | None = None
     picture: Picture | None = None

@@ -58,7 +58,7 @@ class Impressions:
 
     @property
     def is_some(self) -> bool:
-        """Whether the range excludes zero. An ad that was never shown gets the lowest range too."""
+        """Whether the range excludes zero. The lowest range is given for no impressions too."""
         return bool(self.lower)
 
 
@@ -154,8 +154,7 @@ class AdDetails:
     total: Exposure | None = None
     audience: dict[Criterion, Selection] | None = None
     payer: str | None = None
-    """The name on the detail page. It is unconfirmed whether that is the funder or the
-    advertiser."""
+    """The name on the detail page, which may be the funder's or the advertiser's (unconfirmed)."""
     topic: str | None = None
     """Google's own label, such as Apparel."""
     lacks_country: bool = field(default=False, compare=False)

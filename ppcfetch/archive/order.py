@@ -36,7 +36,8 @@ def without_strays(
 def reached(ads: Iterable[Ad]) -> datetime | None:
     """Return the time back to which a page has certainly listed all ads; None without dates.
 
-    The last row is ignored, because only the next page can reveal whether it is a stray.
+    The last row is ignored, because only the next page can reveal whether it is a stray. A very
+    short or unordered page gives its oldest time instead.
     """
     times = times_of(ads)
     ordered = without_strays(times)

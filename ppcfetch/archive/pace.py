@@ -120,8 +120,7 @@ class Pace:
     per_second: float | None = None
     """The combined rate of all usable egresses, after slowdowns; None for no limit."""
     continues_at: datetime | None = None
-    """When requests resume, if a block, the daily budget or the provider's quota has stopped
-    them."""
+    """When requests resume, if a block, the daily budget or the quota has stopped them."""
     wait: timedelta = timedelta(0)
     block: str = ""
     """The error message of the block, if a block causes the wait."""
@@ -136,8 +135,7 @@ class Pace:
     provider_would_help: bool = False
     """Whether these requests go to Google although a provider could send them."""
     outage: str = ""
-    """A user-facing explanation, if all requests are failing. Time estimates are then
-    unreliable."""
+    """A user-facing explanation if all requests are failing, which makes estimates unreliable."""
 
     def time_for(self, requests: int) -> timedelta:
         """Return how long this many requests take from now, if no other work competes."""

@@ -48,8 +48,7 @@ class Request:
     """The size limit for the response body, both before and after decompression."""
     headers: Mapping[str, str] = field(default_factory=dict, repr=False, hash=False)
     secret: str | None = field(default=None, repr=False)
-    """The provider's API key, if the URL or headers contain one. It is redacted from the
-    response."""
+    """The provider's API key in the URL or headers, if any. It is redacted from the response."""
     is_abandoned: Callable[[], bool] | None = None
     """Polled while waiting for the response. If it returns True, the request fails immediately."""
 

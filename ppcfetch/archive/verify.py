@@ -82,8 +82,8 @@ class Session:
     last_lane: Lane = Lane.SEARCHES
     """The kind of the latest request."""
     control_problem: ControlHasNoAds | None = None
-    """Set if the probes dropped the site's country filter, because the control domain has no ads in
-    that country. This does not mean that the archive has changed."""
+    """Set if the probes dropped the site's country filter, because the domain used to verify empty
+    results has no ads in that country. This does not mean that the archive has changed."""
 
     def ask(self, lane: Lane, request: Callable[..., T], *arguments: object) -> T:
         """Call a client method under the rate limit, passing it the egress as `via`."""
@@ -369,7 +369,7 @@ def _try_preview(
 
 @dataclass(frozen=True, slots=True)
 class _Probe:
-    """A probe's function, `judge`, with the descriptions to copy into its `Check`."""
+    """A probe. `judge` runs it; the other fields are copied into its `Check`."""
 
     name: str
     asked: str
@@ -380,7 +380,7 @@ class _Probe:
     @property
     def searches(self) -> bool:
         """Whether the probe needs a search beyond the first page."""
-        return self.asked != _FIRST_PAGE and self.judge not in {
+        return self.asked != _PAGE_1 and self.judge not in {
             _probe_script,
             _probe_picture,
             _probe_web_page,
@@ -399,58 +399,42 @@ _REQUIRED_FEATURES: Mapping[Callable[[Session], Verdict], Feature] = {
     _probe_name_search: Feature.NAME_SEARCH,
     _probe_domain_search: Feature.NAME_SEARCH,
 }
-_FIRST_PAGE = "first page"
+_PAGE_1 = "first page"
 LINES = (
-    _Probe("answer", _FIRST_PAGE, "ads", _probe_first_page, "everything: no domain can be checked"),
-    _Probe("types", _FIRST_PAGE, "known types of values", _probe_types, "values may be misread"),
+    _Probe("answer", _PAGE_1, "ads", _probe_first_page, "everything: no domain can be checked"),
+    _Probe("types", _PAGE_1, "known types of values", _probe_types, "values may be misread"),
     _Probe(
-        "facts",
-        _FIRST_PAGE,
-        "advertiser, format, days",
-        _probe_fields,
-        "ads are shown without these",
+        "facts", _PAGE_1, "advertiser, format, days", _probe_fields, "ads are shown without these"
     ),
     _Probe(
-        "dates",
-        _FIRST_PAGE,
-        "first and last day",
-        _probe_dates,
-        "no ad is new, active or gone quiet",
+        "dates", _PAGE_1, "first and last day", _probe_dates, "no ad is new, active or gone quiet"
     ),
-    _Probe("days", _FIRST_PAGE, "days in Pacific time", _probe_days, "dates may be a day off"),
+    _Probe("days", _PAGE_1, "days in Pacific time", _probe_days, "dates may be a day off"),
     _Probe(
-        "overlay",
-        _FIRST_PAGE,
-        "parts of ads in addresses",
-        _probe_overlay,
-        "words take more requests",
+        "overlay", _PAGE_1, "parts of ads in addresses", _probe_overlay, "words take more requests"
     ),
     _Probe(
         "previews",
-        _FIRST_PAGE,
+        _PAGE_1,
         "addresses of previews",
         _probe_previews,
         "ads have no words or pictures",
     ),
     _Probe(
         "domain",
-        _FIRST_PAGE,
+        _PAGE_1,
         "only ads of the domain",
         _probe_domain,
         "fewer ads are found on each page",
     ),
-    _Probe("order", _FIRST_PAGE, "last shown first", _probe_order, "short checks miss new ads"),
-    _Probe("page size", _FIRST_PAGE, f"{PAGE_SIZE} ads", _probe_page_size, "checks take longer"),
+    _Probe("order", _PAGE_1, "last shown first", _probe_order, "short checks miss new ads"),
+    _Probe("page size", _PAGE_1, f"{PAGE_SIZE} ads", _probe_page_size, "checks take longer"),
     _Probe(
-        "total",
-        _FIRST_PAGE,
-        "at least the ads listed",
-        _probe_total,
-        "progress and totals are wrong",
+        "total", _PAGE_1, "at least the ads listed", _probe_total, "progress and totals are wrong"
     ),
     _Probe(
         "cursor",
-        _FIRST_PAGE,
+        _PAGE_1,
         "the last ad's time",
         _probe_cursor,
         "interrupted checks may have to start over",

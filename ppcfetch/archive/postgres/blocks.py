@@ -83,17 +83,13 @@ def read_standings(
         if row.of_previews == of_previews:
             days_since_lifted = max((now - (row.lifted_at or now)) // PROBATION, 0)
             halvings = max(min(row.strikes, MAX_HALVINGS) - days_since_lifted, 0)
-            cooldown = max(row.rest_until - now, timedelta(0))
-            statuses[row.egress] = Standing(
-                cooldown, 0.5**halvings, row.lifted_at is None, row.reason
-            )
+            wait = max(row.rest_until - now, timedelta(0))
+            statuses[row.egress] = Standing(wait, 0.5**halvings, row.lifted_at is None, row.reason)
     for row in rows:
-        status, cooldown = (
-            statuses.get(row.egress, Standing()),
-            row.rest_until + SEARCHES_FIRST - now,
-        )
-        if of_previews and not row.of_previews and row.lifted_at is None and cooldown > status.rest:
-            statuses[row.egress] = Standing(cooldown, status.factor, status.needs_trial, row.reason)
+        # Previews also wait out an unlifted block of searches, if that lasts longer.
+        status, wait = (statuses.get(row.egress, Standing()), row.rest_until + SEARCHES_FIRST - now)
+        if of_previews and not row.of_previews and row.lifted_at is None and wait > status.rest:
+            statuses[row.egress] = Standing(wait, status.factor, status.needs_trial, row.reason)
     return statuses
 
 

@@ -9,7 +9,7 @@ from sqlalchemy import Connection, text
 
 _SELECT_COUNTRY = text("SELECT value FROM facts WHERE name = 'only country'")
 
-# A queued check does not count, nor does a check that found no ads in the emulator.
+# A queued check has read nothing yet, and the demo emulator's "no ads" means nothing.
 _HAS_HAD_CHECK = text("""
 SELECT EXISTS (SELECT FROM domains WHERE ads > 0)
     OR EXISTS (SELECT FROM jobs WHERE state = 'running')

@@ -95,6 +95,7 @@ class Hold(StrEnum):
     """The account has not been polled successfully yet."""
     USED_UP = "used up"
     HOURLY = "hourly"
+    """The provider's hourly limit is reached."""
     SHARE_USED = "share used"
     """Automatic checks have used their part of the plan. Other searches may continue."""
 
@@ -117,9 +118,11 @@ class Quota:
     automatic: int
     """The number of searches that automatic checks have used in this period."""
     refusal: str | None
+    """The provider's latest refusal: `Hold.KEY`, or `Hold.HOURLY` until `refused_until`."""
     refused_until: datetime | None
     began_at: datetime | None = None
     renews_early: bool = False
+    """Whether the provider sells another month as soon as the searches are used up."""
 
     @property
     def days_left(self) -> float:
@@ -236,8 +239,7 @@ def note_account(connection: Connection, account: Account) -> None:
         return
     # The hour of a renewal is unknown, so its whole day belongs to the period before.
     renews_on, today = account.renews_on, quota.now.astimezone(UTC).date()
-    # Ignore a past or too distant date: a monthly plan that is paid yearly may report the year's
-    # end.
+    # Ignore a past or distant date: a monthly plan that is paid yearly may report the year's end.
     if renews_on and (
         renews_on < today or (account.per_month and renews_on > today + _LONGEST_MONTH)
     ):

@@ -1,4 +1,7 @@
-"""A minimal protobuf reader that extracts strings by their field numbers, without a schema."""
+"""A minimal protobuf reader that extracts strings by their field numbers, without a schema.
+
+Malformed data raises nothing: the fields that follow it are left out.
+"""
 
 from collections.abc import Iterator
 

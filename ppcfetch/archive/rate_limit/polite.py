@@ -1,9 +1,10 @@
 """Adds long cooldowns and a daily request budget to the Redis rate limiter for the ad archive.
 
 When the archive blocks an egress (a proxy, or the direct connection), the egress cools down. One
-trial request then tests whether the block is over. Cooldowns and the budget are stored in
-PostgreSQL and checked for each request that Redis allows, so they survive restarts and Redis
-losses.
+trial request then tests whether the block is over. Fields call a cooldown a `rest`.
+
+Cooldowns and the budget are stored in PostgreSQL and checked for each request that Redis allows, so
+they survive a restart or the loss of Redis's data.
 """
 
 from contextlib import suppress
@@ -39,8 +40,8 @@ WITHOUT_DATABASE = timedelta(seconds=2)
 RECHECK_SECONDS = 300.0
 """An exhausted budget is cached for this long before the database is queried again."""
 _END_OUTAGE_INTERVAL_SECONDS = 2.0
-"""Successes clear the outage record this often. Any process may have written one, but no cooldown
-is shorter than this."""
+"""Successes delete the stored outage at most this often, since any process may have recorded an
+outage. Deleting more often is needless, because no cooldown is shorter."""
 
 
 class PoliteRateLimiter:

@@ -76,7 +76,7 @@ class RateRules:
     """Whether a new egress starts with a full bucket."""
 
     def reserve_at(self, rate_per_second: float) -> float:
-        """Return how many calls bulk jobs leave in a bucket."""
+        """Return how many tokens bulk (background) jobs leave for interactive jobs."""
         burst = self.burst or burst_of(rate_per_second)
         # Leave headroom, or tokens that accrue before a bulk job makes its call would overflow.
         max_reserve = burst - 1 - min((burst - 1) / 4, HEADROOM)

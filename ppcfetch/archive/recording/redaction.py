@@ -64,8 +64,7 @@ _HIDDEN_HTML_PATTERN = re.compile(
 )
 _ATTRIBUTES_PATTERN = re.compile(rb"""(<\w+)\s(?:"[^"]*"|'[^']*'|[^>])*+""")
 _QUERY_PATTERN = re.compile(rb"""\?[^\s"'<>]+""")
-"""Matches a query string. Google's captcha encodes the visitor's IP address there and in its
-form."""
+"""Matches a query string. Google's captcha encodes our IP address there and in its form."""
 _COOKIE_VALUE_PATTERN = re.compile(r"(?:^|, )[^\s=;,]+=((?:(?!, )[^;])*)")
 _SAFE_HEADER_PATTERN = re.compile(
     "accept(-encoding)?|age|cache-control|connection|content-(encoding|length|type)|date|expires"
@@ -105,7 +104,7 @@ class Redactor:
                 self.add_secret(value.encode())
 
     def body(self, request: Request, body: bytes) -> bytes:
-        """Redact a response body. HTML keeps only its visible text and tags without attributes."""
+        """Redact a response body. HTML loses its scripts, styles, comments and attributes."""
         if json_text(body)[:1] not in {b"{", b"["}:
             body = _QUERY_PATTERN.sub(
                 b"?" + _MASK, _ATTRIBUTES_PATTERN.sub(rb"\1", _HIDDEN_HTML_PATTERN.sub(b"", body))

@@ -3,14 +3,14 @@
 An empty result is verified with a control query, a search for a domain known to have ads. If ads
 were expected, the search is first retried; both requests bypass SerpApi's cache. Otherwise the
 control query is skipped if this worker has seen ads within an hour. An unrecognised response is
-always an error, never "no ads".
+always an error, never "no ads". An egress, named by `via`, is a proxy or the direct connection.
 
 Providers echo the API key, so the transport strips it from every response before parsing. Redirects
 and links in responses are never followed.
 
-A search, its retry and its control query share one timeout, which workers set to a job's stall
-limit minus one lease. A worker has only 60 seconds to shut down, so it abandons a slow search after
-30 seconds and loses at most that search.
+A search, its retry and its control query share one timeout, which ends one lease period before the
+job would count as stalled. A worker has only 60 seconds to shut down, so it then abandons a slow
+search after 30 seconds and loses at most that search.
 """
 
 import time
@@ -44,16 +44,14 @@ from ppcfetch.errors import (
 )
 
 _CONTROL_QUERY_TTL = timedelta(hours=1)
-"""A control query stays valid longer than at Google: it is billed, and no provider blocks
-silently."""
+"""This is longer than for Google: control queries are billed, and no provider blocks silently."""
 _FIRST_COOLDOWN = timedelta(minutes=1)
 _MAX_COOLDOWN = timedelta(hours=6)
 """Cooldowns double up to this limit while the control query fails, since each attempt is billed."""
 _MAX_WASTED_SEARCHES = 5
 """Cooldowns also start after this many billed but unusable responses since the last page of ads."""
 _MAX_JSON_VALUES = 100 * MAX_ROWS
-"""The limit on a response's values, counted by commas. Millions of empty rows would take
-gigabytes."""
+"""The limit on JSON values, counted by commas. Millions of empty rows would take gigabytes."""
 
 _T = TypeVar("_T")
 Parameters = Mapping[str, str | int]
@@ -143,11 +141,12 @@ class ProviderClient(ArchiveClient, ABC):
     def _credentials(self) -> tuple[Parameters, Mapping[str, str]]:
         """Return the parameters and the headers that carry the key."""
 
-    def _believable_page(
+    def _verified_page(
         self, egress: Route, query: Query, cursor: str | None, deadline: float
     ) -> ArchivePage:
-        """Request a page. Retry it uncached if unexpectedly empty, then run the control query."""
+        """Request a page. If empty, verify that, after an uncached retry if ads were expected."""
         page = self._page(egress, query, cursor, deadline)
+        # A caller that retries by itself needs neither our retry nor a fresh control query.
         if cursor is not None and query.is_retried:
             query = replace(query, expects_ads=False)
         elif says_nothing(page) and (query.expects_ads or cursor is not None):

@@ -88,7 +88,7 @@ Struct = TypeVar("Struct", bound=msgspec.Struct)
 
 
 class EmptyBody(ArchiveUnavailable):
-    """The response body was empty. Unlike ``{}``, that does not mean "no ads"."""
+    """The response body was empty. Unlike ``{}``, that may be a glitch rather than "no ads"."""
 
 
 def json_text(body: bytes) -> bytes:

@@ -89,7 +89,7 @@ class _WireExposure(msgspec.Struct):
     platforms: "list[_WireExposure] | None" = field(name="8", default=None)
 
 
-class _Funder(msgspec.Struct):
+class _Payer(msgspec.Struct):
     name: str | None = field(name="1", default=None)
 
 
@@ -110,7 +110,7 @@ class _Creative(msgspec.Struct):
     labels: _Labels | None = field(name="16", default=None)
     countries: list[_WireExposure] | None = field(name="17", default=None)
     total: _WireExposure | None = field(name="19", default=None)
-    payer: _Funder | str | None = field(name="22", default=None)
+    payer: _Payer | str | None = field(name="22", default=None)
 
 
 class _DetailsResponse(msgspec.Struct):
@@ -136,14 +136,14 @@ def read_details(body: bytes) -> AdDetails | None:
     variants = (
         read_preview(content, anomalies) for content in (creative.variants or [])[:MAX_VARIANTS]
     )
-    funder = creative.payer.name if isinstance(creative.payer, _Funder) else creative.payer
+    name = creative.payer.name if isinstance(creative.payer, _Payer) else creative.payer
     topic = creative.labels.topic if creative.labels else None
     return AdDetails(
         variants=tuple(dict.fromkeys(preview for preview in variants if preview.url)),
         countries=_parse_countries(creative.countries),
         total=_parse_exposure(creative.total) if creative.total else None,
         audience=_parse_audience(creative.audience),
-        payer=anomalies.text(funder, longest=MAX_NAME_LENGTH, name="payer") if funder else None,
+        payer=anomalies.text(name, longest=MAX_NAME_LENGTH, name="payer") if name else None,
         topic=TOPICS.get(topic.id or 0) if topic else None,
         lacks_country=any(country.place is None for country in creative.countries or ()),
         warnings=anomalies.warnings(),

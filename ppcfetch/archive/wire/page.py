@@ -153,10 +153,10 @@ def read_total(
     return None
 
 
-def _subtract_rows(total: TotalRange | None, dropped_rows: int) -> TotalRange | None:
+def _subtract_rows(total: TotalRange | None, foreign_rows: int) -> TotalRange | None:
     """Subtract other domains' rows from a total. A rounded upper bound is left unchanged."""
-    if total is None or not dropped_rows:
+    if total is None or not foreign_rows:
         return total
     is_exact = total.lower == total.upper
-    lower = max(total.lower - dropped_rows, 0)
+    lower = max(total.lower - foreign_rows, 0)
     return TotalRange(lower, lower if is_exact else total.upper)

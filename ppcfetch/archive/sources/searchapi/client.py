@@ -34,7 +34,7 @@ class Client(ProviderClient):
         get: Get[Suggestions | None] = self._getter(egress, deadline)
         suggestions = get(_SEARCH_PATH, parameters, responses.read_suggestions)
         if suggestions is None:
-            self._confirm(egress, deadline, afresh=expects_some)
+            self._rule_out_block(egress, deadline, afresh=expects_some)
         return suggestions or Suggestions()
 
     def _account(self, get: Get[Account]) -> Account:

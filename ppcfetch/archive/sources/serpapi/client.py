@@ -56,7 +56,7 @@ class Client(ProviderClient):
         for _extra in range(self.source.profile_cost - 1):
             self._on_extra(egress.name)
         if profile is None:
-            self._confirm(egress, deadline)
+            self._rule_out_block(egress, deadline)
         return profile
 
     def _account(self, get: Get[Account]) -> Account:
