@@ -29,7 +29,7 @@ from ppcfetch.tracking.scope import visible_to
 from ppcfetch.words import _, duration
 
 FIRST_DELAY = timedelta(minutes=1)
-"""The first retry delay exceeds any attempt's duration, so it also keeps other senders away."""
+"""The first retry delay outlasts any attempt, so no other process sends the e-mail meanwhile."""
 MAX_DELAY = timedelta(minutes=15)
 GIVE_UP_AFTER = timedelta(days=1)
 ALARM_AFTER = timedelta(minutes=10)
@@ -99,9 +99,9 @@ SELECT error FROM account_mail
 WHERE error IS NOT NULL AND created_at < now() - CAST(:age AS interval) ORDER BY created_at LIMIT 1
 """)
 
-# Deletes old accounts that never got a password. It keeps accounts that are disabled or own
-# anything, registrations that were given a role, and invited operators if no other operator could
-# invite them again.
+# Deletes old accounts that never got a password and have no valid link or queued e-mail. It keeps
+# accounts that are disabled or have API keys or lists, registrations that were given a role, and
+# invited operators if no other operator could invite them again.
 _DELETE_UNUSED_ACCOUNTS = text(f"""
 DELETE FROM users
 WHERE created_at < now() - CAST(:age AS interval) AND disabled_at IS NULL
@@ -142,7 +142,7 @@ class AccountMail:
         is_invitation: bool = False,
         return_path: str | None = None,
     ) -> None:
-        """Queue an e-mail with a password link, taking equally long for an unknown address.
+        """Queue an e-mail with a password link. The timing does not reveal who has an account.
 
         `is_new` means a registration: a missing account is created when the e-mail is sent.
         `return_path` is the page of this site that opens once the password is set.

@@ -76,7 +76,7 @@ class Sessions:
     def begin(
         self, user_id: int, length: timedelta, *, with_code: bool = False, method: str | None = None
     ) -> str:
-        """Start a session and return its token. If given, audit the sign-in's `method`."""
+        """Start a session and return its token. With a sign-in `method`, add an audit entry."""
         token = new_token()
         parameters = {"token_hash": token_hash(token), "user": user_id, "length": length}
         with translated(), self._writer.begin() as connection:

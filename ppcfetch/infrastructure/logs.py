@@ -19,7 +19,7 @@ _REPORT_TOKEN_PATTERN = re.compile(r"(?<=/reports/)[0-9a-f]{16,}")
 """Matches the secret in a report's URL. Gunicorn logs the path of a request that it rejects."""
 
 _ENCODER = json.JSONEncoder(ensure_ascii=True, default=repr)
-"""The encoder is shared, because creating one costs more than encoding a job's two log lines."""
+"""The encoder is shared: every job logs two lines, and creating it costs more than using it."""
 _ATOMIC_BYTES = 4096
 """A longer write to a pipe may be mixed with that of another process."""
 

@@ -263,7 +263,7 @@ def send(server: MailServer, mail: Mail, *, within: timedelta = DEADLINE) -> Non
 def _refusal(
     server: MailServer, code: int, reply: bytes | str, *, permanent: bool
 ) -> MessageRefused | MessageNotSent:
-    """Return the exception for an SMTP error. Without `permanent`, it always allows a retry."""
+    """Return the exception for an SMTP error. Only with `permanent` may it rule out a retry."""
     text = reply.decode("utf-8", "replace") if isinstance(reply, bytes) else reply
     response = f"{code} {' '.join(text.replace(chr(0), ' ').split())}"
     problem = f"the mail server {server.host} refused it: {response[:MAX_REPLY_LENGTH]}"

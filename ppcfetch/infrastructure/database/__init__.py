@@ -1,6 +1,6 @@
 """Generic PostgreSQL support: connections, prepared statements, migrations and backups.
 
-Start at `engine`.
+Queries on a feature's tables belong in that feature's package. Start at `engine`.
 """
 
 WAITING = "Waiting for the database"

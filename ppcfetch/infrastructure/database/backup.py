@@ -76,7 +76,7 @@ ORDER BY relname LIMIT 1
 """Ignores objects of extensions, because a new hosted database already has some."""
 _SET_SEQUENCE = text("SELECT setval(quote_ident(:name)::regclass, :value)")
 _RENEW_EPOCH = text("UPDATE facts SET value = gen_random_uuid() WHERE name = 'epoch'")
-"""A new epoch marks the contents of Redis as stale, so that the workers refill it."""
+"""The epoch is a random ID that Redis also stores. Changing it makes the workers refill Redis."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -283,7 +283,7 @@ def _copy_all(connection: Connection, lines: gzip.GzipFile) -> tuple[int, tuple[
 def _read_tables(
     lines: gzip.GzipFile, load_table: Callable[[Mapping[str, Any], Iterator[bytes]], int]
 ) -> tuple[int, dict[str, int]]:
-    """Pass each table to `load_table`, which counts its rows. Return total rows and sequences."""
+    """Call `load_table` for each table. Return the sum of its row counts, and the sequences."""
     rows = 0
     while "table" in (section := _parse_object(lines.readline(WRITE_BYTES))):
         rows += load_table(section, _read_blocks(lines))

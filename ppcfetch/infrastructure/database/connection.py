@@ -44,8 +44,9 @@ SELECT extract(epoch FROM pg_postmaster_start_time()) = %(started)s AND EXISTS (
         AND (state IN ('active', 'disabled') OR state_change > now() - interval '10 seconds')
 )
 """
-# Returns no row if we may not use the role, or if it cannot read our tables yet. Otherwise returns
-# the search path with "$user" resolved, because switching roles changes what that means.
+# Returns the search path with "$user" resolved, because switching roles changes what that means.
+# Returns no row if we may not use the role, or if it cannot read our tables yet and so would lock
+# everybody out.
 _TRY_SET_ROLE = b"""
 SELECT replace(current_setting('search_path'), '"$user"', quote_ident(session_user)),
     set_config('role', %(role)s, true)
@@ -120,7 +121,7 @@ class GuardedConnection(psycopg.Connection[Any]):
 
     @contextmanager
     def pipeline(self) -> Iterator[psycopg.Pipeline]:
-        """Apply the settings before a pipeline, in which the transaction status lags behind."""
+        """Start a pipeline. Settings go first: inside one, `cursor` sees a stale status."""
         if self._settings_sql:
             self.cursor().close()
         with super().pipeline() as pipeline:

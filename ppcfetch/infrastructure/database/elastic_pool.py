@@ -24,7 +24,7 @@ RESERVED_SLOTS = 6
 _CROWDED_SECONDS = 10.0
 """How long a server counts as crowded after it was found full or nearly full."""
 _MAX_CONNECT_TRIES = 8
-"""How often a thread tries to connect to a full server within the pool's timeout."""
+"""How many times a thread tries to connect to a full server within the pool's timeout."""
 _SINGLE_USE = "single_use"
 
 
@@ -100,6 +100,7 @@ class ElasticPool(Pool):
                 elif (
                     self._growth_delay and self._open_count > 1 and len(self._idle) <= self._waiters
                 ):
+                    # No idle connection is left for this thread. Wait briefly before growing.
                     self._waiters += 1
                     self._changed.wait(self._growth_delay)
                     self._waiters -= 1

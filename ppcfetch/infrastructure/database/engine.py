@@ -44,7 +44,8 @@ READER_ROLE = "ppcfetch_reader"
 DRIVER = "postgresql+psycopg"
 _POOL_TIMEOUT = timedelta(seconds=5)
 _READERS_GROWTH_DELAY = 0.25
-"""Seconds to wait before adding a connection, which replans all statements and takes 10 MiB."""
+"""Seconds to wait before adding a connection, which must plan every statement again and costs the
+server 10 MiB."""
 _MAINTENANCE_TIMEOUT = timedelta(seconds=15)
 _MIN_LOCK_TIMEOUT = timedelta(seconds=1)
 _MIN_STATEMENT_TIMEOUT = timedelta(seconds=2)

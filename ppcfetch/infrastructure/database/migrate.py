@@ -153,7 +153,7 @@ def _announce_steps(current: str | None, to: str, progress: Progress) -> Callabl
 
 @contextmanager
 def kept_as_it_is(connection: Connection) -> Iterator[None]:
-    """Block migrations until the block ends. Begins a new transaction on the connection."""
+    """Hold off migrations inside the block. Begins a new transaction on the connection."""
     # Lock on a second connection. On the caller's, the snapshot would be taken before the wait for
     # the lock, and a session-level lock would be left behind in a pooler such as PgBouncer.
     with connection.engine.begin() as holder:

@@ -64,16 +64,8 @@ class _Cursor(psycopg.Cursor[Any]):
         if result is None or not result.nfields:
             return super().description
         return [
-            (
-                (result.fname(index) or b"").decode(),
-                result.ftype(index),
-                None,
-                None,
-                None,
-                None,
-                None,
-            )
-            for index in range(result.nfields)
+            ((result.fname(col) or b"").decode(), result.ftype(col), None, None, None, None, None)
+            for col in range(result.nfields)
         ]
 
 

@@ -2,7 +2,7 @@
 
 Releases are compared by their newest migration, because unreleased code still has the previous
 release's version number. The row `oldest release` in the table `facts` names the oldest release
-that may use the schema. A migration raises it only if it breaks the previous release.
+that may use the schema. Only a migration that breaks the previous release changes that row.
 """
 
 import socket

@@ -99,12 +99,7 @@ def _detach(parent_pid: int, log: IO[bytes]) -> None:
     os.dup2(log.fileno(), 2)
     # Point inherited descriptors at /dev/null. If they were closed, a new connection could reuse a
     # number that an inherited file object still writes to.
-    for number in {int(entry.name) for entry in Path("/proc/self/fd").iterdir()} - {
-        0,
-        1,
-        2,
-        devnull,
-    }:
+    for number in {int(fd.name) for fd in Path("/proc/self/fd").iterdir()} - {0, 1, 2, devnull}:
         os.dup2(devnull, number, inheritable=False)
     signal.signal(signal.SIGINT, signal.default_int_handler)
     for number in (signal.SIGTERM, signal.SIGHUP):

@@ -45,6 +45,7 @@ def sole_server(data: Path, socket_file: Path, *, has_searched: bool) -> Iterato
         if not is_free:
             processes = f"process {pid} and its children" if pid else "its processes"
             raise DataInUse(f"an earlier PostgreSQL still uses {data}: stop {processes}")
+        # The PID file is stale if /proc shows no server, or if it is garbled or from our last run.
         if has_searched or pid is None or identity == files.read(started_file):
             pid_file.unlink(missing_ok=True)
         elif _process_exists(pid):

@@ -59,6 +59,7 @@ class Child:
     again: float = 0.0
     """When to restart the program, while `process` is None."""
     log_looked_at: float = 0.0
+    """When the log's size was last checked."""
 
 
 class Supervisor:

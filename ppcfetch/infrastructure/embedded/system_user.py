@@ -117,11 +117,11 @@ def new_place(folder: Path, account: Account) -> Path:
     """Return where to create the data: in the folder itself if the server's user can enter it."""
     if reachable(folder, account):
         return folder
-    data_dir = Path(tempfile.mkdtemp(prefix=_DATA_PREFIX, dir=_find_fallback_dir(account)))
-    data_dir.chmod(0o711)
-    files.write(data_dir / "folder", str(folder))
-    files.write(folder / "place", str(data_dir))
-    return data_dir
+    data_root = Path(tempfile.mkdtemp(prefix=_DATA_PREFIX, dir=_find_fallback_dir(account)))
+    data_root.chmod(0o711)
+    files.write(data_root / "folder", str(folder))
+    files.write(folder / "place", str(data_root))
+    return data_root
 
 
 def programs(wheel: Path, parts: Iterable[Path], account: Account) -> Path:
@@ -135,17 +135,17 @@ def programs(wheel: Path, parts: Iterable[Path], account: Account) -> Path:
     return copy
 
 
-def _check_back_reference(data_dir: Path, folder: Path) -> None:
+def _check_back_reference(data_root: Path, folder: Path) -> None:
     """Check that the data belongs to `folder`. Accept a moved folder, but reject a copy."""
-    original = files.read(data_dir / "folder")
+    original = files.read(data_root / "folder")
     if original == str(folder):
         return
-    if original is not None and files.read(Path(original) / "place") == str(data_dir):
+    if original is not None and files.read(Path(original) / "place") == str(data_root):
         raise ConfigurationError(
-            f"{folder} is a copy of {original} without the data, which is in {data_dir}: use the "
+            f"{folder} is a copy of {original} without the data, which is in {data_root}: use the "
             "original, or start with an empty PPCFETCH_DATA_DIR and load a dump"
         )
-    files.write(data_dir / "folder", str(folder))
+    files.write(data_root / "folder", str(folder))
 
 
 def _find_fallback_dir(account: Account) -> Path:

@@ -58,7 +58,7 @@ class EmbeddedValkey(EmbeddedServer):
         return Launch(command, data, account, signal.SIGTERM)
 
     def _run(self, launch: Launch) -> None:
-        """Start the server. If it exits, set its data aside and try again with an empty folder."""
+        """Start the server. If it exits during start-up, set its data aside and try again."""
         data, damaged = launch.inside, self.folder / "data.damaged"
         try:
             super()._run(launch)

@@ -19,7 +19,7 @@ class Keys:
 
     @property
     def live(self) -> str:
-        """The hash from job id to ``<pool>|<message id>``."""
+        """The hash from a job's ID to its current stream message, as ``<pool>|<message id>``."""
         return f"{self.prefix}:live"
 
     @property
