@@ -1,4 +1,8 @@
-"""The site: `create_app` builds it from its services and settings."""
+"""The ppcfetch website and API, as a Flask application.
+
+`create_app` installs the request hooks of `web.http` and registers the blueprints of all
+subpackages. In production it is called by `web.wsgi`.
+"""
 
 from flask import Flask
 from werkzeug.middleware.proxy_fix import ProxyFix
@@ -36,7 +40,8 @@ MAX_FORM_PARTS = 50
 def create_app(services: Services, site: SiteConfig, *, follows_origin: bool = False) -> Flask:
     """Return the site as a WSGI application. It connects to nothing before the first request.
 
-    With `follows_origin`, the database and not `site` says whether the ads are invented.
+    With `follows_origin`, parts of `site` are kept up to date from the database, such as whether
+    the stored ads are real or come from the emulator; see `web.http.origin`.
     """
     app = Flask(__name__, static_folder=None)
     app.config.from_mapping(
@@ -70,8 +75,8 @@ def create_app(services: Services, site: SiteConfig, *, follows_origin: bool = F
         app.register_blueprint(blueprint)
     rate_limits.install(app, site.limiter_storage)
     double_clicks.keep_answers(app)
-    addresses = app.extensions["ppcfetch.assets"]
-    with_files = assets.StaticFiles(app.wsgi_app, addresses, https=sends_hsts)
+    static_urls = app.extensions["ppcfetch.assets"]
+    with_files = assets.StaticFiles(app.wsgi_app, static_urls, https=sends_hsts)
     wrapped = prefix.UnderPrefix(with_files, site.prefix, app.url_map)
     hops = site.proxy_hops
     app.wsgi_app = ProxyFix(wrapped, x_for=hops, x_proto=hops, x_host=hops)  # type: ignore[method-assign]

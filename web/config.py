@@ -1,4 +1,8 @@
-"""What the site needs to know about where it runs."""
+"""The site's configuration, derived from the operator's settings at start-up.
+
+Views read it through `web.http.visitor.site()`. The archive is Google's ad archive, which an
+emulator replaces in demos and tests. A check (or fetch) is one update of a domain's ads from it.
+"""
 
 from dataclasses import dataclass, field
 from datetime import timedelta
@@ -22,7 +26,7 @@ LOOPBACK = ("localhost", "127.0.0.1", "[::1]")
 
 @dataclass(frozen=True, slots=True)
 class SiteConfig:
-    """The site's own settings."""
+    """The settings that views, templates and request hooks need."""
 
     secret_key: str = field(repr=False)
     https: bool = False
@@ -31,77 +35,80 @@ class SiteConfig:
     proxy_hops: int = 0
     """How many proxies in front of the site set forwarded headers."""
     address: str = "http://localhost"
-    """Where people open the site, for links in mail."""
+    """The site's external URL, used for links in e-mails."""
     registration: Registration = Registration()  # noqa: RUF009 - frozen
     signed_in_only: bool = False
-    """Whether pages can only be read by people who are signed in."""
+    """Whether only signed-in users may read pages."""
     public: bool = True
-    """Whether strangers see which domains were looked up here."""
+    """Whether anonymous visitors may see which domains have been checked here."""
     stale_window: timedelta = timedelta(hours=24)
+    """The age at which a domain's last check counts as outdated."""
     reach: WalkScope = field(default_factory=WalkScope)
+    """How far back in the archive a check reads."""
     session_length: timedelta = timedelta(days=14)
     limiter_storage: str = field(default="memory://", repr=False)
     archive_site: str | None = None
     """The archive's own website, if there is one to link to."""
     invented: bool = False
-    """The archive is an emulator."""
+    """Whether the ads are sample data from the emulator."""
     examples: tuple[str, ...] = ()
     """Domains that the start page suggests."""
     fetches_at_once: int = 20
-    """Active fetches that a person may have."""
+    """The maximum number of concurrent checks per user."""
     pages_per_day: int | None = None
-    """Pages of the archive that a person may have read, None for no limit."""
+    """How many archive pages a user's requests may use per day; None for no limit."""
     contact: str | None = None
-    """Where people write to who want a name removed."""
+    """The contact for requests to remove a name from the site."""
     sends_mail: bool = False
     metrics_token: str | None = field(default=None, repr=False)
-    """What a monitoring system must send to read the metrics; None if nobody may."""
+    """The bearer token for `/metrics`; None disables that endpoint."""
     schedule_every: timedelta | None = timedelta(days=1)
-    """The age at which watched domains are refreshed automatically, if they are."""
+    """The interval between automatic checks of watched domains; None disables them."""
     previous_secret_key: str | None = field(default=None, repr=False)
     source: Source = GOOGLE
-    """Where the ads come from, and what can be asked there."""
+    """How the archive is read (directly or through a provider), and the features available."""
     ask_above_pages: int | None = None
-    """The pages after which a first check waits for consent, if it does."""
+    """After this many pages, a domain's first check waits for consent; None if it never does."""
     is_public_as_demo: bool = False
-    """Whether `public` was not chosen, but follows from the emulator."""
+    """Whether `public` is true only because that is the default with the emulator."""
     source_problem: str = ""
-    """Why nothing is checked: a drill, or a source with the wrong kind of ads."""
+    """Why no checks run: `is_drill`, or a source that would mix real and sample ads."""
     source_advice: str = ""
     previews: int = 2_000
-    """The most ads of a domain that are read unasked."""
+    """The maximum number of ads per domain whose content is downloaded automatically."""
     is_drill: bool = False
+    """Whether the database is a copy for a restore rehearsal, which must contact nobody."""
     outdated: str = ""
-    """Why this release is too old for the schema, and serves no pages."""
+    """Why this release is too old for the schema and serves no pages; normally empty."""
     only_country: str | None = None
-    """The database's country; None for all countries."""
+    """The country that the database is restricted to; None for all countries."""
 
     @property
     def prefix(self) -> str:
-        """The path that a proxy serves the site under, such as `/ads`; mostly empty."""
+        """The path that a proxy serves the site under, such as `/ads`; usually empty."""
         return urlsplit(self.address).path.rstrip("/")
 
     @property
     def accepted_keys(self) -> list[str]:
-        """The keys whose signatures count; the last one signs."""
+        """The secret keys whose signatures are valid. New signatures use the last key."""
         return [key for key in (self.previous_secret_key, self.secret_key) if key is not None]
 
 
 def config_of(settings: Settings, limiter_storage: str) -> SiteConfig:
-    """Return the site's settings.
+    """Build the site's configuration. `limiter_storage` is the URL of the rate limiter's store.
 
     A site that listens on loopback only and names no hosts accepts only loopback names, so that
     no page from elsewhere can reach it under another name.
     """
     source = find_source(settings)
     invented = source.is_invented
-    token, previous = settings.metrics_token, settings.previous_secret_key
-    named = tuple(filter(None, map(str.strip, settings.trusted_hosts.split(","))))
+    token, previous_key = settings.metrics_token, settings.previous_secret_key
+    configured_hosts = tuple(filter(None, map(str.strip, settings.trusted_hosts.split(","))))
     return SiteConfig(
         secret_key=secret_key(settings),
-        previous_secret_key=previous.get_secret_value() if previous else None,
+        previous_secret_key=previous_key.get_secret_value() if previous_key else None,
         https=settings.https,
-        trusted_hosts=named or _own_names(settings.host),
+        trusted_hosts=configured_hosts or _default_trusted_hosts(settings.host),
         proxy_hops=settings.proxy_hops,
         address=settings.links_to,
         registration=Registration.parse(settings.registration),
@@ -126,6 +133,6 @@ def config_of(settings: Settings, limiter_storage: str) -> SiteConfig:
     )
 
 
-def _own_names(host: str) -> tuple[str, ...]:
-    """Return the names of a site that listens only for its own machine; none for any other."""
+def _default_trusted_hosts(host: str) -> tuple[str, ...]:
+    """Return the loopback names if `host` is loopback; otherwise (), which trusts every name."""
     return (*LOOPBACK, f"[{host}]" if ":" in host else host) if is_loopback(host) else ()

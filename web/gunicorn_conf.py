@@ -1,4 +1,4 @@
-"""How gunicorn runs the site. Address, processes and threads are set on the command line."""
+"""Gunicorn's configuration. Address, processes and threads are set on the command line."""
 
 import gc
 from importlib import import_module
@@ -9,13 +9,13 @@ import structlog
 from ppcfetch.infrastructure import logs
 
 worker_class = "web.http.buffering_worker.BufferingWorker"
-preload_app = False  # it has connections and threads; `on_starting` loads only its code
+preload_app = False  # the app owns connections and threads; `on_starting` preloads only code
 timeout = 30
 graceful_timeout = 20
-keepalive = 0  # as BufferingWorker needs it; proxies use a connection for each request anyway
+keepalive = 0  # required by BufferingWorker; proxies use a connection for each request anyway
 worker_connections = 800  # a process may usually open 1,024 files
-control_socket_disable = True  # otherwise all instances share one in the home folder
-accesslog = None  # the site logs each answer itself
+control_socket_disable = True  # otherwise all instances share a socket in the home folder
+accesslog = None  # the site logs each request itself
 loglevel = "warning"
 limit_request_line = 4094
 limit_request_fields = 60
@@ -29,10 +29,10 @@ def on_starting(server: Any) -> None:
     server.log.error_log.handlers.clear()
     server.log.error_log.propagate = True
     import_module("web.wsgi")
-    gc.freeze()  # A collection writes to every object, which would copy it into each process.
+    gc.freeze()  # Garbage collection writes to every object, which would defeat copy-on-write.
 
 
 def when_ready(server: Any) -> None:
-    """Log where the site listens, which gunicorn only does among its chatter at level info."""
+    """Log the listening addresses, which gunicorn only logs at its noisy info level."""
     for listener in server.LISTENERS:
         structlog.get_logger().info("site.listening", address=str(listener), server="gunicorn")

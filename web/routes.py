@@ -1,7 +1,8 @@
-"""Find the routes. A view declares its own with `@blueprint.get` or `@blueprint.post`.
+"""Discover the site's Flask blueprints for `create_app`.
 
-The blueprint gives the endpoint its first word. A module has its own, or imports that of its
-folder. Only the API differs: it makes its routes and its documentation from `OPERATIONS`.
+Views declare their routes with `@blueprint.get` or `@blueprint.post`. A module defines its own
+`blueprint` or imports its package's; the blueprint's name prefixes the endpoint, as in
+`accounts.show`. Only the API differs: it generates its routes and documentation from `OPERATIONS`.
 """
 
 from collections.abc import Iterator
@@ -12,12 +13,12 @@ from pkgutil import walk_packages
 from flask import Blueprint
 
 
-def _blueprints() -> Iterator[Blueprint]:
-    """Import everything in the site's folders, and yield the blueprint of each module with one."""
-    for found in walk_packages([str(Path(__file__).parent)], "web."):
-        is_in_folder = found.ispkg or found.name.count(".") > 1
-        if is_in_folder and (blueprint := vars(import_module(found.name)).get("blueprint")):
+def _discover_blueprints() -> Iterator[Blueprint]:
+    """Import every module in the subpackages of `web`, and yield its `blueprint` if it has one."""
+    for module in walk_packages([str(Path(__file__).parent)], "web."):
+        is_in_subpackage = module.ispkg or module.name.count(".") > 1
+        if is_in_subpackage and (blueprint := vars(import_module(module.name)).get("blueprint")):
             yield blueprint
 
 
-BLUEPRINTS = tuple(dict.fromkeys(_blueprints()))
+BLUEPRINTS = tuple(dict.fromkeys(_discover_blueprints()))

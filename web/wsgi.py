@@ -1,4 +1,4 @@
-"""The site as gunicorn runs it."""
+"""The WSGI entry point for gunicorn and other servers."""
 
 import atexit
 import gc
@@ -18,8 +18,8 @@ from ppcfetch.wiring.site_background import site_background
 from web import create_app
 from web.config import config_of
 
-_OBJECTS_BETWEEN_COLLECTIONS = 50_000
-_first_request = Lock()
+_GC_THRESHOLD = 50_000
+_creation_lock = Lock()
 
 
 @overload
@@ -30,12 +30,12 @@ def application(threads: Any = 8, start_response: StartResponse | None = None) -
     """Return the site. Its connections are closed when the process ends.
 
     A server that is given `web.wsgi:application` without brackets calls this for each request
-    instead, as WSGI has it. The first request then creates the site.
-    Raises: ConfigurationError if it cannot work with these settings.
+    instead, with the WSGI environ in `threads`. The first request then creates the site.
+    Raises: ConfigurationError if the settings are unusable.
     """
     if start_response is None:
         return _create_site(threads)
-    with _first_request:
+    with _creation_lock:
         site = _default_site()
     return site(threads, start_response)
 
@@ -56,7 +56,7 @@ def _create_site(threads: int) -> Flask:
     app = create_app(services, config, follows_origin=True)
     for template in app.jinja_env.list_templates():
         app.jinja_env.get_template(template)  # compiled now, not while the first visitor waits
-    # A page makes thousands of objects, and by default a tenth of its time would go to collections.
+    # A page creates thousands of objects; by default, GC would take a tenth of its time.
     gc.freeze()
-    gc.set_threshold(_OBJECTS_BETWEEN_COLLECTIONS)
+    gc.set_threshold(_GC_THRESHOLD)
     return app

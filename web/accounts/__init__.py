@@ -1,1 +1,1 @@
-"""Accounts: signing in, registering, passwords, API keys and leaving. Start at `views`."""
+"""Account pages: sign-in, registration, passwords, API keys and deletion. Start at `views`."""

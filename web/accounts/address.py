@@ -1,4 +1,7 @@
-"""Changing one's own e-mail address. No answer reveals whether the new one has an account."""
+"""Views for changing a user's e-mail address, confirmed by a link sent to the new address.
+
+No response reveals whether the new address already has an account.
+"""
 
 from http import HTTPStatus
 
@@ -24,9 +27,9 @@ def request_change() -> Answer:
     if not knows_password(user):
         return account_page(INCORRECT)
     try:
-        _changes().request(user.id, _new_address())
-    except NotAllowedNow as refused:
-        return account_page(str(refused))
+        _address_changes().request(user.id, _parse_new_address())
+    except NotAllowedNow as error:
+        return account_page(str(error))
     send_queued_mail()
     return redirect(url_for("accounts.show", done="confirmation"), HTTPStatus.SEE_OTHER)
 
@@ -35,38 +38,38 @@ def request_change() -> Answer:
 def show_confirmation(token: str) -> Answer:
     """Ask whether to change the address. Opening the link changes nothing."""
     try:
-        new = _changes().new_address(require_user().id, token)
-    except NotAllowedNow as refused:
-        return account_page(str(refused))
-    return make_response(render_template("accounts/new_address.html", new=new.text))
+        email = _address_changes().new_address(require_user().id, token)
+    except NotAllowedNow as error:
+        return account_page(str(error))
+    return make_response(render_template("accounts/new_address.html", new=email.text))
 
 
 @blueprint.post("/account/address/<token>")
 def confirm(token: str) -> Answer:
-    """Change the address, and tell the old one."""
+    """Change the address, and send a notification to the old address."""
     try:
-        _changes().confirm(require_user().id, token)
-    except NotAllowedNow as refused:
-        return account_page(str(refused))
+        _address_changes().confirm(require_user().id, token)
+    except NotAllowedNow as error:
+        return account_page(str(error))
     send_queued_mail()
     return redirect(url_for("accounts.show", done="address"), HTTPStatus.SEE_OTHER)
 
 
-def _changes() -> AddressChanges:
-    found = services().address_changes
-    if found is None:
+def _address_changes() -> AddressChanges:
+    changes = services().address_changes
+    if changes is None:
         raise NotAllowedNow(_("Only an operator can change your address on this site."))
-    return found
+    return changes
 
 
-def _new_address() -> EmailAddress:
-    """Return the address in the form, if the person may move to it. Raises: NotAllowedNow."""
-    new, rule = EmailAddress.parse(request.form.get("email", "")), site().registration
+def _parse_new_address() -> EmailAddress:
+    """Return the form's e-mail address, if the user may switch to it. Raises: NotAllowedNow."""
+    email, registration = EmailAddress.parse(request.form.get("email", "")), site().registration
     if services().send_mail is None:
         raise NotAllowedNow(_("Only an operator can change your address on this site."))
-    if require_user().email in new.spellings:
+    if require_user().email in email.spellings:
         raise NotAllowedNow(_("That is your address already."))
-    if rule.domains and not rule.allows(new):
-        raise NotAllowedNow(_("The address must be at {}.").format(", ".join(rule.domains)))
-    require_reachable(new)
-    return new
+    if registration.domains and not registration.allows(email):
+        raise NotAllowedNow(_("The address must be at {}.").format(", ".join(registration.domains)))
+    require_reachable(email)
+    return email

@@ -1,4 +1,4 @@
-"""The password and the code that forms ask for, so that a stolen session does no lasting harm."""
+"""Re-authentication for sensitive forms, so that a stolen session can do no lasting harm."""
 
 from flask import request
 
@@ -14,13 +14,13 @@ INCORRECT = _("Your current password is incorrect.")
 def knows_password(user: User) -> bool:
     """Return whether the form's field `current` holds this user's password."""
     account = services().users.by_email(EmailAddress(user.email))
-    given = request.form.get("current", "")
-    return services().passwords.verify(account.password_hash if account else None, given)
+    password = request.form.get("current", "")
+    return services().passwords.verify(account.password_hash if account else None, password)
 
 
 def second_factors() -> SecondFactors:
-    """Return the site's second factors. Raises: NotFound if it was built without them."""
-    found = services().second_factors
-    if found is None:
+    """Return the two-factor authentication service. Raises: NotFound if the site has none."""
+    service = services().second_factors
+    if service is None:
         raise NotFound("this site has no second factors")
-    return found
+    return service

@@ -1,7 +1,7 @@
-"""Links that set a password: for people who forgot theirs, and for new ones.
+"""Views and helpers for e-mailed, single-use links that set a password.
 
-No answer reveals whether an address has an account: everything that depends on it happens later, in
-a job of its own.
+The links serve password resets, registration and invitations. No response reveals whether an e-mail
+address has an account: everything that depends on that happens later, in a background job.
 """
 
 from functools import partial
@@ -31,7 +31,7 @@ blueprint = Blueprint("passwords", __name__)
 
 
 def forgotten_form(status: int = HTTPStatus.OK, problem: str | None = None) -> Answer:
-    """Show the form that sends a link, or who to ask if this site sends no mail."""
+    """Render the "forgot password" form, or whom to contact if the site sends no e-mail."""
     page = render_template(
         "accounts/forgotten.html",
         problem=problem,
@@ -44,7 +44,7 @@ def forgotten_form(status: int = HTTPStatus.OK, problem: str | None = None) -> A
 
 
 FORMS = {"passwords.send": forgotten_form}
-"""What is shown after an error, by the route that the form is sent to."""
+"""By endpoint, the function that the error handler calls to redisplay a rejected form."""
 
 
 @blueprint.get("/password")
@@ -55,41 +55,42 @@ def show_forgotten() -> Answer:
 
 @blueprint.post("/password")
 def send() -> Answer:
-    """Send a link to an address, if it has an account."""
+    """E-mail a reset link to the submitted address, if it has an account."""
     try:
         return send_link(EmailAddress.parse(request.form.get("email", "")), is_new=False)
-    except NotAllowedNow as refused:
-        return forgotten_form(HTTPStatus.UNPROCESSABLE_ENTITY, str(refused))
+    except NotAllowedNow as error:
+        return forgotten_form(HTTPStatus.UNPROCESSABLE_ENTITY, str(error))
 
 
 @blueprint.get("/password/<token>")
 def show_new(token: str) -> Answer:
-    """Show the form for a new password. The link is only used up by sending it."""
+    """Show the form for a new password. The link stays valid until the form is submitted."""
     try:
-        return _new_form(services().links.owner(token))
+        return _new_password_form(services().links.owner(token))
     except LinkExpired as expired:
         return forgotten_form(HTTPStatus.GONE, str(expired))
 
 
 @blueprint.post("/password/<token>")
 def set_new(token: str) -> Answer:
-    """Set the password, which ends all sessions, and begin a new one here.
+    """Set the password, which ends all of the user's sessions, and sign this browser in.
 
-    An account with a second factor also needs a code, or the link changes nothing.
+    An account with a second factor must also submit a valid code, or nothing changes.
     """
     passwords, links = services().passwords, services().links
-    new = request.form.get("password", "")
+    password = request.form.get("password", "")
     try:
         user = links.owner(token)
+        # The count is None if the user has no second factor.
         with_code = second_factors().recovery_codes_left(user.id) is not None
         method = "password link"
         try:
-            passwords.check(new, email=user.email)
+            passwords.check(password, email=user.email)
             if with_code:
                 method += " and " + second_factors().use_code(user.id, request.form.get("code", ""))
-        except NotAllowedNow as refused:
-            return _new_form(user, str(refused))
-        links.set_password(token, passwords.hash(new))
+        except NotAllowedNow as error:
+            return _new_password_form(user, str(error))
+        links.set_password(token, passwords.hash(password))
     except LinkExpired as expired:
         return forgotten_form(HTTPStatus.GONE, str(expired))
     structlog.get_logger().info("user.password_changed", user=user.id)
@@ -100,21 +101,21 @@ def set_new(token: str) -> Answer:
 
 
 def remind_of_keys(response: Answer, user: User) -> None:
-    """Say after a change of password that API keys still work, which a thief may have created."""
+    """Warn that API keys survive a password change, since an intruder may have created some."""
     if services().keys.of(user.id):
         leave_note(response, Note(KEYS_STAY, url_for("accounts.show", _anchor="keys")))
 
 
 def send_link(email: EmailAddress, *, is_new: bool) -> Answer:
-    """Queue a link, and say so. With `is_new`, an account is created if there is none.
+    """Queue a password link with `queue_link`, and redirect to a page that reports the outcome.
 
-    Raises: NotAllowedNow if no mail can go to such an address.
+    Raises: NotAllowedNow if the address cannot be mailed.
     """
     return_path = here() if here() != url_for("pages.home") else None
     if not queue_link(email, is_new=is_new, return_path=return_path):
         return redirect(url_for("passwords.show_forgotten"), HTTPStatus.SEE_OTHER)
-    page = "accounts.show_register" if is_new else "passwords.show_forgotten"
-    return redirect(url_for(page, sent=1, next=return_path), HTTPStatus.SEE_OTHER)
+    endpoint = "accounts.show_register" if is_new else "passwords.show_forgotten"
+    return redirect(url_for(endpoint, sent=1, next=return_path), HTTPStatus.SEE_OTHER)
 
 
 def queue_link(
@@ -124,9 +125,12 @@ def queue_link(
     is_invitation: bool = False,
     return_path: str | None = None,
 ) -> bool:
-    """Queue a link and try it at once; return False if this site sends no mail.
+    """Queue an e-mail with a password link and start sending. Return False if mail is disabled.
 
-    Raises: NotAllowedNow if no mail can go to such an address.
+    With `is_new`, an account is created if there is none. `return_path` is the page to open once
+    the password is set.
+
+    Raises: NotAllowedNow if the address cannot be mailed.
     """
     queue, send_mail = services().account_mail, services().send_mail
     if queue is None or send_mail is None:
@@ -138,15 +142,15 @@ def queue_link(
 
 
 def send_queued_mail() -> None:
-    """Try a mail now, in the background. The next round follows anyway, if this attempt is lost."""
+    """Try to send the next queued e-mail in a thread. If that fails, a periodic task retries."""
     queue, send_mail = services().account_mail, services().send_mail
     if queue is not None and send_mail is not None:
-        first = partial(queue.send_next, send_mail, site().address)
-        Thread(target=attempt, args=("account mail", first), daemon=True).start()
+        send_next = partial(queue.send_next, send_mail, site().address)
+        Thread(target=attempt, args=("account mail", send_next), daemon=True).start()
 
 
 def require_reachable(email: EmailAddress) -> None:
-    """Accept an address that the mail server can send to. Raises: NotAllowedNow."""
+    """Raise NotAllowedNow if the address is invalid or the mail server cannot send to it."""
     try:
         parse_address(email.text)
     except ValueError:
@@ -161,7 +165,7 @@ def require_reachable(email: EmailAddress) -> None:
         )
 
 
-def _new_form(user: User, problem: str | None = None) -> Answer:
+def _new_password_form(user: User, problem: str | None = None) -> Answer:
     account = services().users.by_email(EmailAddress(user.email))
     page = render_template(
         "accounts/new_password.html",

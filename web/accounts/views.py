@@ -1,6 +1,7 @@
-"""Signing in and out, registering, and changing a password.
+"""Views for signing in and out, registering, changing a password, and the account page.
 
-No answer reveals whether an address has an account.
+Messages avoid saying whether an e-mail address has an account. `show_*` views display a form and
+`send_*` views handle its submission. A `problem` is an error message to display with the form.
 """
 
 from http import HTTPStatus
@@ -46,24 +47,25 @@ DONE = {
     "factor-off": _("Your second factor is off."),
     "elsewhere": _("You have been signed out everywhere else."),
 }
+"""The account page's success messages, by the value of the `done` query parameter."""
 MAX_RUNNING = 100
-"""Running checks that are listed."""
+"""The account page lists at most this many running checks (updates of a domain's ads)."""
 
 blueprint = Blueprint("accounts", __name__)
 
 
 def sign_in_form(status: int = HTTPStatus.OK, problem: str | None = None) -> Answer:
-    """Show the form for signing in, with the address that was typed."""
-    return _form("accounts/login.html", status, problem)
+    """Render the sign-in form, preserving the submitted e-mail address."""
+    return _render_form("accounts/login.html", status, problem)
 
 
 def register_form(status: int = HTTPStatus.OK, problem: str | None = None) -> Answer:
-    """Show the form for creating an account, with the address that was typed."""
-    return _form("accounts/register.html", status, problem)
+    """Render the registration form, preserving the submitted e-mail address."""
+    return _render_form("accounts/register.html", status, problem)
 
 
 FORMS = {"accounts.send_sign_in": sign_in_form, "accounts.send_register": register_form}
-"""What is shown after an error, by the route that the form is sent to."""
+"""By endpoint, the function that the error handler calls to redisplay a rejected form."""
 
 
 @blueprint.get("/login")
@@ -74,12 +76,12 @@ def show_sign_in() -> Answer:
 
 @blueprint.post("/login")
 def send_sign_in() -> Answer:
-    """Check address and password, and begin a session."""
-    account = _account_in_form()
+    """Verify the credentials, then sign the user in or prompt for the second factor."""
+    account = _find_submitted_account()
     password = request.form.get("password", "")
     passwords = services().passwords
-    is_right = passwords.verify(account.password_hash if account else None, password)
-    if account is None or not is_right:
+    is_correct = passwords.verify(account.password_hash if account else None, password)
+    if account is None or not is_correct:
         structlog.get_logger().warning("login.failed")
         services().sessions.note_wrong_password(account.user.id if account else None)
         return sign_in_form(HTTPStatus.UNPROCESSABLE_ENTITY, WRONG)
@@ -96,7 +98,7 @@ def send_sign_in() -> Answer:
 
 @blueprint.get("/register")
 def show_register() -> Answer:
-    """Show the form for creating an account, or what to do after sending it."""
+    """Show the registration form, or the confirmation that a link is being e-mailed."""
     if "sent" in request.args:
         return make_response(
             render_template("accounts/registered.html", sent=SENT.format(duration(LIFE)))
@@ -106,24 +108,25 @@ def show_register() -> Answer:
 
 @blueprint.post("/register")
 def send_register() -> Answer:
-    """Create an account and begin a session.
+    """Register a new user.
 
-    If this site sends mail, people prove their address with a link that sets the password, so that
-    nobody can have messages sent to others. If not, and the address has an account, this takes as
-    long as creating one.
+    If the site sends e-mail, the user must prove ownership of the address through a link that sets
+    the password, so that nobody can direct notifications to others. Otherwise the user is created
+    and signed in immediately; rejecting a taken address takes as long as creating an account.
     """
     email, password = request.form.get("email", ""), request.form.get("password", "")
-    rule = site().registration
-    if not rule.is_open or (rule.domains and not services().send_mail):
+    policy = site().registration
+    # A restriction to certain e-mail domains can only be enforced by sending mail.
+    if not policy.is_open or (policy.domains and not services().send_mail):
         return register_form(HTTPStatus.FORBIDDEN)
     try:
         if services().send_mail:
-            return send_link(_allowed(EmailAddress.parse(email), rule), is_new=True)
+            return send_link(_require_allowed(EmailAddress.parse(email), policy), is_new=True)
         user = add_user(email, password, users=services().users, passwords=services().passwords)
     except AddressTaken:
         return register_form(HTTPStatus.UNPROCESSABLE_ENTITY, NOT_CREATED)
-    except NotAllowedNow as refused:
-        return register_form(HTTPStatus.UNPROCESSABLE_ENTITY, str(refused))
+    except NotAllowedNow as error:
+        return register_form(HTTPStatus.UNPROCESSABLE_ENTITY, str(error))
     structlog.get_logger().info("user.registered", user=user.id)
     return finish_sign_in(user, "registration")
 
@@ -138,22 +141,22 @@ def send_sign_out() -> Answer:
 
 @blueprint.get("/account")
 def show() -> Answer:
-    """Show running checks and what can be changed about the account."""
+    """Show the user's account settings and running checks."""
     return account_page()
 
 
 @blueprint.post("/account/password")
 def change_password() -> Answer:
-    """Change the password, which ends all sessions, and begin a new one here."""
+    """Change the password, which ends all of the user's sessions, and sign this browser back in."""
     user, session, passwords = require_user(), current_session(), services().passwords
-    new = request.form.get("password", "")
+    new_password = request.form.get("password", "")
     if not knows_password(user):
         return account_page(INCORRECT)
     try:
-        passwords.check(new, email=user.email)
-    except NotAllowedNow as refused:
-        return account_page(str(refused))
-    services().users.set_password(user.id, passwords.hash(new))
+        passwords.check(new_password, email=user.email)
+    except NotAllowedNow as error:
+        return account_page(str(error))
+    services().users.set_password(user.id, passwords.hash(new_password))
     structlog.get_logger().info("user.password_changed", user=user.id)
     response = redirect(url_for("accounts.show", done="password"), HTTPStatus.SEE_OTHER)
     sign_in(response, user, with_code=session is not None and session.with_code)
@@ -168,7 +171,7 @@ def sign_out_others() -> Answer:
     return redirect(url_for("accounts.show", done="elsewhere"), HTTPStatus.SEE_OTHER)
 
 
-def _account_in_form() -> Account | None:
+def _find_submitted_account() -> Account | None:
     try:
         email = EmailAddress.parse(request.form.get("email", ""))
     except NotAllowedNow:
@@ -176,23 +179,26 @@ def _account_in_form() -> Account | None:
     return services().users.by_email(email)
 
 
-def _allowed(email: EmailAddress, rule: Registration) -> EmailAddress:
-    """Return an address that may register. Raises: NotAllowedNow."""
-    if not rule.allows(email):
-        sentence = _("Only people with an address at {} can register.")
-        raise NotAllowedNow(sentence.format(", ".join(rule.domains)))
+def _require_allowed(email: EmailAddress, policy: Registration) -> EmailAddress:
+    """Return `email` if the policy allows it to register. Raises: NotAllowedNow."""
+    if not policy.allows(email):
+        message = _("Only people with an address at {} can register.")
+        raise NotAllowedNow(message.format(", ".join(policy.domains)))
     return email
 
 
 def finish_sign_in(user: User, method: str, *, with_code: bool = False) -> Answer:
-    """Begin a session, and lead to the page that the person came from."""
+    """Begin a session, and redirect to the page that the user came from.
+
+    `method` is for the audit log. `with_code` means that the second factor was verified.
+    """
     response = redirect(here() or url_for("pages.home"), HTTPStatus.SEE_OTHER)
     sign_in(response, user, with_code=with_code, method=method)
     structlog.get_logger().info("login.succeeded", user=user.id)
     return response
 
 
-def _form(template: str, status: int, problem: str | None) -> Answer:
+def _render_form(template: str, status: int, problem: str | None) -> Answer:
     page = render_template(
         template,
         problem=problem,
@@ -205,7 +211,7 @@ def _form(template: str, status: int, problem: str | None) -> Answer:
 
 
 def account_page(problem: str | None = None, new_key: str | None = None) -> Answer:
-    """Show the account, with a problem or a new API key if there is one."""
+    """Render the account page, optionally with an error message or a newly created API key."""
     page = render_template(
         "accounts/account.html",
         problem=problem,

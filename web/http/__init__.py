@@ -1,4 +1,4 @@
-"""What applies to every request: permissions, headers, limits, errors and logging.
+"""Handling shared by all requests: sessions, permissions, headers, limits, errors and logging.
 
-Start at `requests`.
+Most modules have an `install` function, which `web.create_app` calls. Start reading at `visitor`.
 """

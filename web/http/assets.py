@@ -1,7 +1,8 @@
-"""Static files, kept in memory and compressed once, when the site starts.
+"""Serve static files from memory, compressed once when the site starts.
 
-Their names contain a hash of their content, so browsers may cache them forever. During a deploy, a
-page of another release asks with another hash, and gets this release's file for that one time.
+Their URLs contain a content hash, as in `/static/site.0123456789ab.css`, so browsers may cache them
+forever. During a deploy, a page from another release may request a different hash. It gets this
+release's file, marked as not cacheable.
 """
 
 import gzip
@@ -27,12 +28,12 @@ TYPES = {
 }
 FOREVER = f"public, max-age={YEAR_SECONDS}, immutable"
 CHECKED = "public, max-age=0, must-revalidate"
-_HASH = re.compile(r"\.[0-9a-f]{12}\.")
+_HASH_PATTERN = re.compile(r"\.[0-9a-f]{12}\.")
 
 
 @dataclass(frozen=True, slots=True)
 class StaticFile:
-    """A file as it is sent."""
+    """A file ready to send. `kind` is its MIME type and `caching` its Cache-Control header."""
 
     kind: str
     caching: str
@@ -41,24 +42,24 @@ class StaticFile:
 
 
 class StaticFiles:
-    """A WSGI application in front of another one, which requests for static files never reach."""
+    """WSGI middleware that serves static files. `addresses` maps file names to URL paths."""
 
     def __init__(self, application: Any, addresses: Mapping[str, str], *, https: bool) -> None:
         self._application = application
         self._headers = static_headers(https=https)
-        self._files = {address: _read(FOLDER / name) for name, address in addresses.items()}
+        self._files = {url: _load_file(FOLDER / name) for name, url in addresses.items()}
         self._for_any_hash = {
-            tuple(_HASH.split(address)): replace(file, caching="no-store")
-            for address, file in self._files.items()
+            tuple(_HASH_PATTERN.split(url)): replace(file, caching="no-store")
+            for url, file in self._files.items()
         }
 
     def __call__(self, environ: Any, start_response: Any) -> Iterable[bytes]:
-        """Answer a request."""
+        """Serve a static file, or pass the request to the wrapped application."""
         path = environ["PATH_INFO"]
-        file = self._files.get(path) or self._for_any_hash.get(tuple(_HASH.split(path)))
+        file = self._files.get(path) or self._for_any_hash.get(tuple(_HASH_PATTERN.split(path)))
         if file is None or environ["REQUEST_METHOD"] not in {"GET", "HEAD"}:
-            answer: Iterable[bytes] = self._application(environ, start_response)
-            return answer
+            body: Iterable[bytes] = self._application(environ, start_response)
+            return body
         request = Request(environ)
         response = Response(file.body, headers=dict(self._headers), mimetype=file.kind)
         response.headers["Cache-Control"] = file.caching
@@ -71,11 +72,11 @@ class StaticFiles:
 
 
 def hashed_addresses() -> Mapping[str, str]:
-    """Return the address of each static file."""
-    return {file.name: _address(file) for file in sorted(FOLDER.iterdir()) if file.is_file()}
+    """Return the URL path of each static file, by file name."""
+    return {file.name: _static_url(file) for file in sorted(FOLDER.iterdir()) if file.is_file()}
 
 
-def _read(file: Path) -> StaticFile:
+def _load_file(file: Path) -> StaticFile:
     body = file.read_bytes()
     caching = CHECKED if file.name in PLAIN_NAMES else FOREVER
     return StaticFile(TYPES[file.suffix], caching, body, _compressed(body))
@@ -86,7 +87,7 @@ def _compressed(body: bytes) -> bytes:
     return gzip.compress(body, mtime=0)
 
 
-def _address(file: Path) -> str:
+def _static_url(file: Path) -> str:
     if file.name in PLAIN_NAMES:
         return f"/static/{file.name}"
     digest = hashlib.sha256(file.read_bytes()).hexdigest()[:12]

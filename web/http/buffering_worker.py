@@ -1,9 +1,9 @@
-"""A gunicorn worker whose threads do not wait for slow visitors.
+"""A gunicorn worker that buffers requests, so that slow clients cannot tie up its threads.
 
 Gunicorn gives each new connection to a thread, which then waits for the request: a few dozen
-connections that send little or nothing stop the site. Here a connection waits in the poller until
-its whole request has arrived, or until its time is up. This overrides methods that gunicorn does
-not document, so pyproject.toml allows only the version that is tested.
+connections that send little or nothing would stall the site. Here a connection stays in the poller
+until its whole request has arrived or it times out. This overrides methods that gunicorn does not
+document, so pyproject.toml pins the tested version.
 
 Gunicorn's `asgi` worker is no alternative, because it never drops slow connections.
 """
@@ -24,24 +24,24 @@ from web.http.forms import LARGE_FORMS
 from web.http.request_buffer import RequestBuffer, RequestRefused
 
 SECONDS_TO_SEND = 15
-"""How long a visitor may take for a request, and for each further DRAIN_BYTES of a long one."""
+"""The time allowed for sending a request. It restarts after every `DRAIN_BYTES` received."""
 MAX_BUFFERED_BYTES = max(LARGE_FORMS.values())
 MAX_WAITING_BYTES = 64 * 2**20
-"""Of all unanswered requests of a process together; beyond it only short ones are accepted."""
+"""The limit on all buffered requests in a process. Above it, only small ones are accepted."""
 DRAIN_BYTES = 65_536
 ANSWER_BYTES = 1_048_576
-"""Answers up to this size wait in the kernel for a visitor who takes them slowly."""
+"""Responses up to this size fit in the kernel's buffer, so a slow reader blocks no thread."""
 STALLED = struct.pack("@ll", 10, 0)
-"""Seconds and microseconds after which a longer answer is given up if nothing of it is taken."""
+"""A larger response is abandoned if the client reads nothing for this long (a C `timeval`)."""
 
 
 class BufferingWorker(ThreadWorker):  # type: ignore[misc]  # gunicorn has no types
-    """Needs `keepalive = 0`: each connection brings one request."""
+    """A threaded worker that handles one request per connection, so it needs `keepalive = 0`."""
 
     _bytes_in_threads = 0
 
     def enqueue_req(self, conn: TConn) -> None:
-        """Let a new connection wait for its request, and a complete one for a thread."""
+        """Start buffering a new connection, or queue a buffered request for a thread."""
         if conn.data_ready:
             self._bytes_in_threads += conn.request.received
             super().enqueue_req(conn)
@@ -52,7 +52,7 @@ class BufferingWorker(ThreadWorker):  # type: ignore[misc]  # gunicorn has no ty
         self._watch(conn)
 
     def on_pending_socket_readable(self, conn: TConn, client: socket) -> None:
-        """Take what has arrived."""
+        """Read the available bytes, and close the connection on EOF or a socket error."""
         try:
             data = client.recv(DRAIN_BYTES)
             if data and conn.request is not None:
@@ -70,7 +70,7 @@ class BufferingWorker(ThreadWorker):  # type: ignore[misc]  # gunicorn has no ty
             self._close(conn)
 
     def finish_request(self, conn: TConn, _future: Any) -> None:
-        """Close the connection, without waiting in this thread until the visitor does so."""
+        """Close the connection after the response, without blocking on the client."""
         self._bytes_in_threads -= conn.request.received
         if conn.request.is_complete:
             self._close(conn)
@@ -78,24 +78,29 @@ class BufferingWorker(ThreadWorker):  # type: ignore[misc]  # gunicorn has no ty
             self._linger(conn)
 
     def _receive(self, conn: TConn, data: bytes) -> None:
+        """Buffer `data`, and hand the request to gunicorn once it is ready."""
         request: RequestBuffer = conn.request
-        blocks = request.received // DRAIN_BYTES
-        if (whole := request.add(data)) is not None:
-            parts = (whole[at : at + DRAIN_BYTES] for at in range(0, len(whole), DRAIN_BYTES))
-            conn.parser = RequestParser(self.cfg, parts, conn.client)
+        blocks_before = request.received // DRAIN_BYTES
+        if (raw := request.add(data)) is not None:
+            chunks = (raw[i : i + DRAIN_BYTES] for i in range(0, len(raw), DRAIN_BYTES))
+            conn.parser = RequestParser(self.cfg, chunks, conn.client)
             super().on_pending_socket_readable(conn, conn.sock)
         elif interim := request.interim_response():
             conn.sock.sendall(interim)
-        elif request.received // DRAIN_BYTES > blocks:
-            waiting = sum(one.request.received for one in self.pending_conns if one.request)
-            if waiting + self._bytes_in_threads > MAX_WAITING_BYTES:
+        elif request.received // DRAIN_BYTES > blocks_before:
+            # Another full block has arrived: enforce the memory limit, then restart the timeout.
+            buffered = sum(other.request.received for other in self.pending_conns if other.request)
+            if buffered + self._bytes_in_threads > MAX_WAITING_BYTES:
                 reason = "Too many uploads are running. Please try again in a minute."
                 raise RequestRefused(HTTPStatus.SERVICE_UNAVAILABLE, reason)
             self._unwatch(conn)
             self._watch(conn)
 
     def _linger(self, conn: TConn, response: bytes = b"") -> None:
-        """Drop what the visitor still sends: closing now would reset it before it reads why."""
+        """Send `response`, then discard input until the client disconnects or times out.
+
+        Closing immediately would reset the connection before the client has read the error.
+        """
         conn.request = None
         try:
             conn.sock.sendall(response)
@@ -116,7 +121,7 @@ class BufferingWorker(ThreadWorker):  # type: ignore[misc]  # gunicorn has no ty
         self.pending_conns.remove(conn)
 
     def _close(self, conn: TConn) -> None:
-        """Take out what was not read first: otherwise the end of our answer could be lost."""
+        """Drain unread input before closing; otherwise the end of the response could be lost."""
         self.nr_conns -= 1
         with suppress(OSError):
             conn.sock.settimeout(0)
@@ -124,6 +129,6 @@ class BufferingWorker(ThreadWorker):  # type: ignore[misc]  # gunicorn has no ty
         conn.close()
 
     def _cap_keepalive(self, deadline: float) -> None:
-        """Let a stopping process wait no longer than this for requests that have not arrived."""
+        """At shutdown, wait for incomplete requests only until `deadline`. Called by gunicorn."""
         for conn in self.pending_conns:
             conn.timeout = min(conn.timeout, deadline)

@@ -1,9 +1,11 @@
-"""Give a form that is sent twice the answer that its first copy got.
+"""Make double clicks harmless, by replaying the response to a form's first submission.
 
-After a double click a browser shows only the second answer, but the first copy has already used up
-the link, the code or the session. A copy counts as the same form only if every field is the same,
-with the token that is new on every page, and if it comes with the cookie that the first copy had
-or received. Errors are not kept, and without Redis each copy is handled on its own.
+After a double click a browser shows only the second response, but the first submission has already
+used up the one-time link, code or session. So its response is cached briefly in Redis.
+
+A submission is a duplicate only if all fields match, including the CSRF token (new on every page),
+and it carries the cookie that the first one sent or received. Errors are not cached, and without
+Redis each submission is handled separately.
 """
 
 import hmac
@@ -49,68 +51,70 @@ ONE_TIME = frozenset(
         "watch_list.renew_feed",
     }
 )
-"""Routes whose second copy would be refused, or would make a second link, key, list or message."""
+"""Endpoints where a duplicate would be refused, or would create a second link, key or the like."""
 
 
 def install(app: Flask) -> None:
-    """Look for an earlier copy. Call this before the checks that an ended session would fail."""
+    """Replay duplicates. Call this before adding hooks that would reject an ended session."""
 
     @app.before_request
-    def repeat() -> Response | None:
+    def replay_duplicate() -> Response | None:
         if request.endpoint not in ONE_TIME or is_foreign(request):
             return None
         limit_form_size()
-        if request.form.get(TOKEN_FIELD) and (answers := services().form_answers):
+        if request.form.get(TOKEN_FIELD) and (cache := services().form_answers):
             with suppress(StreamUnavailable):
-                key = _key_of_form()
-                if kept := answers.claim(key):
-                    return _repeated(kept)
-                g.form_claim = answers, key
+                key = _submission_key()
+                # Wait for an earlier submission's response, or reserve the key for this one.
+                if cached := cache.claim(key):
+                    return _replay_response(cached)
+                g.form_claim = cache, key
         return None
 
     @app.teardown_request
-    def release(_error: BaseException | None) -> None:
+    def release_reservation(_error: BaseException | None) -> None:
         if "form_claim" in g:
-            answers, key = g.pop("form_claim")
+            cache, key = g.pop("form_claim")
             with suppress(StreamUnavailable):
-                answers.release(key)
+                cache.release(key)
 
 
 def keep_answers(app: Flask) -> None:
-    """Store what the views of one-time forms answer. Call this after they are registered."""
+    """Wrap the `ONE_TIME` views to cache their responses. They must be registered already."""
     for endpoint in ONE_TIME:
-        app.view_functions[endpoint] = _keeping(app.view_functions[endpoint])
+        app.view_functions[endpoint] = _with_caching(app.view_functions[endpoint])
 
 
-def _keeping(view: Callable[..., object]) -> Callable[..., Response]:
+def _with_caching(view: Callable[..., object]) -> Callable[..., Response]:
     @wraps(view)
-    def call(**arguments: object) -> Response:
-        before = _browser()
+    def wrapper(**arguments: object) -> Response:
+        old_token = _browser_token()
         response = make_response(view(**arguments))
         if "form_claim" in g and response.status_code < HTTPStatus.BAD_REQUEST:
-            answers, key = g.pop("form_claim")
-            browsers = [before, _browser()]
-            kept = [browsers, response.get_data(as_text=True), response.status, [*response.headers]]
+            cache, key = g.pop("form_claim")
+            tokens = [old_token, _browser_token()]
+            entry = [tokens, response.get_data(as_text=True), response.status, [*response.headers]]
             with suppress(StreamUnavailable):
-                answers.keep(key, json.dumps(kept).encode())
+                cache.keep(key, json.dumps(entry).encode())
         return response
 
-    return call
+    return wrapper
 
 
-def _repeated(kept: bytes) -> Response | None:
-    browsers, body, status, headers = json.loads(kept)
-    if not any(hmac.compare_digest(_browser().encode(), one.encode()) for one in browsers):
+def _replay_response(cached: bytes) -> Response | None:
+    """Rebuild a cached response, or return None if it belongs to another browser."""
+    tokens, body, status, headers = json.loads(cached)
+    if not any(hmac.compare_digest(_browser_token().encode(), token.encode()) for token in tokens):
         return None
     keep_private()
     return Response(body, status, [*map(tuple, headers)])
 
 
-def _browser() -> str:
-    """Return the cookie that the browser's forms belong to, once this answer has arrived."""
+def _browser_token() -> str:
+    """Return the browser's session token, even if only just issued, or else its CSRF cookie."""
     return session_token() or cookie(COOKIE)
 
 
-def _key_of_form() -> bytes:
+def _submission_key() -> bytes:
     form = json.dumps(["double click", request.url, [*request.form.lists()]])
     return hmac.digest(site().secret_key.encode(), form.encode(), "sha256")

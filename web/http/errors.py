@@ -1,7 +1,8 @@
-"""What people read after an error: what happened, in plain words, and what to do next.
+"""Turn every exception into a response that says what happened and what to do next.
 
-A refused form never takes people away from what they see: it is shown again with what was typed,
-or leads back to the page with its button, which says why.
+API clients get JSON, and browsers an error page. A rejected form keeps users where they were, if
+possible: the form is shown again with their input, or they are redirected back to its page with a
+flash message that gives the reason.
 """
 
 from collections.abc import Callable, Mapping
@@ -57,13 +58,13 @@ EXPLANATIONS = {
         _("Our database is not responding. Nothing was changed. Please try again shortly."),
     ),
 }
-"""Title and text of the page for each status."""
+"""The error page's default (title, text) for each HTTP status."""
 HEADERS = frozenset({"Allow", "Retry-After", "WWW-Authenticate"})
-"""Of errors: what to do instead."""
+"""The headers that are copied from an HTTPException to the error response."""
 RETRY_SECONDS = 10
 WRONG_HOST = _("This site is not available under this name.") + "\n"
 STATUSES = {
-    InvalidAdvertiser: 404,  # as for any ID that leads to nothing
+    InvalidAdvertiser: 404,  # like any other unknown ID
     InvalidDomain: 400,
     InvalidFilter: 400,
     InvalidQuestion: 422,
@@ -73,55 +74,57 @@ STATUSES = {
 }
 
 Form = Callable[[int, str], Answer]
-"""Shows a form again, with a status and the reason."""
+"""A function that renders a form again, given the HTTP status and the error message."""
 
 
 def install(app: Flask, forms: Mapping[str, Form]) -> None:
-    """Answer every error. `forms` have pages of their own, by the route that they are sent to."""
+    """Register the error handler. `forms` maps endpoints to functions that redisplay their form."""
 
-    def answer(error: Exception) -> Answer:
+    def handle_error(error: Exception) -> Answer:
         if isinstance(error, SecurityError):
-            # Without a trusted host name there are no addresses for the links of a page.
+            # Plain text, because a page's links cannot be built without a trusted host name.
             return Response(WRONG_HOST, HTTPStatus.BAD_REQUEST, mimetype="text/plain")
         status = _status_of(error)
         if is_api():
-            return _for_program(status, error)
-        if _is_broken_link(status) and (address := address_without_stray_ending()):
+            return _api_error(status, error)
+        if _is_broken_link(status) and (url := address_without_stray_ending()):
             keep_private()  # It may be a secret link.
-            return redirect(address, HTTPStatus.MOVED_PERMANENTLY)
-        text = _reason(error) or _usual(status)[1]
+            return redirect(url, HTTPStatus.MOVED_PERMANENTLY)
+        text = _specific_message(error) or _default_explanation(status)[1]
         _log(status, error)
-        _settle_user(status)
+        _resolve_user(status)
         response = None
         if request.method not in SAFE_METHODS and status != HTTPStatus.REQUEST_ENTITY_TOO_LARGE:
-            form = forms.get(request.endpoint or "")
-            if form:
-                response = form(status, text)
+            render_form = forms.get(request.endpoint or "")
+            if render_form:
+                response = render_form(status, text)
             elif is_long_form():
-                response = show_unsent(status, _with_reference(status, text))
+                response = show_unsent(status, _with_request_id(status, text))
             else:
-                response = _back(status, text, error)
-        response = response or _page(status, text)
+                response = _redirect_back(status, text, error)
+        response = response or _error_page(status, text)
         response.headers.extend(_headers_of(error))
         return response
 
-    app.register_error_handler(Exception, answer)
+    app.register_error_handler(Exception, handle_error)
 
 
 def _is_broken_link(status: int) -> bool:
-    is_wrong_address = status in {HTTPStatus.BAD_REQUEST, HTTPStatus.NOT_FOUND}
-    return is_wrong_address and request.method in SAFE_METHODS
+    is_bad_url = status in {HTTPStatus.BAD_REQUEST, HTTPStatus.NOT_FOUND}
+    return is_bad_url and request.method in SAFE_METHODS
 
 
-def _for_program(status: int, error: Exception) -> Answer:
-    """Return the error as the API writes it."""
+def _api_error(status: int, error: Exception) -> Answer:
+    """Log the error and return it as RFC 9457 problem details."""
     _log(status, error)
-    said = str(error) if isinstance(error, NotFound | InvalidQuestion) else _reason(error)
+    detail = (
+        str(error) if isinstance(error, NotFound | InvalidQuestion) else _specific_message(error)
+    )
     if isinstance(error, Unauthorized | Forbidden):
-        said = error.description
+        detail = error.description
     errors = error.errors if isinstance(error, InvalidQuestion) else None
     reference = request_id() if status >= HTTPStatus.INTERNAL_SERVER_ERROR else None
-    response = problem(status, said or _usual(status)[1], errors, reference)
+    response = problem(status, detail or _default_explanation(status)[1], errors, reference)
     response.headers.extend(_headers_of(error))
     return response
 
@@ -132,22 +135,23 @@ def _status_of(error: Exception) -> int:
     return next((status for kind, status in STATUSES.items() if isinstance(error, kind)), 500)
 
 
-def _reason(error: Exception) -> str | None:
-    """Return what people read about this error in particular."""
+def _specific_message(error: Exception) -> str | None:
+    """Return a message about this error for users, or None to use the status's default text."""
     if isinstance(error, InvalidDomain | InvalidFilter | NotAllowedNow | ReleaseOutdated):
         return str(error)
     if isinstance(error, FormExpired | ForeignForm | OtherAccount | TooManyRequests):
         return error.description
     if isinstance(error, RequestEntityTooLarge):
-        return _limit_passed()
+        return _too_large_message()
     return None
 
 
-def _limit_passed() -> str:
-    most = request.max_content_length or 0
-    if 0 < (request.content_length or 0) <= most:
+def _too_large_message() -> str:
+    limit = request.max_content_length or 0
+    if 0 < (request.content_length or 0) <= limit:
+        # The size is within its limit, so the number of fields must be the cause.
         return _("A form may have at most {} fields.").format(request.max_form_parts)
-    size = f"{most / 2**20:g} MiB" if most >= 2**20 else f"{most / 2**10:g} KiB"
+    size = f"{limit / 2**20:g} MiB" if limit >= 2**20 else f"{limit / 2**10:g} KiB"
     if request.endpoint == "reports.change_logo":
         return f"{_('That is too large.')} {LOGO_RULE} {_('Go back to find what you typed.')}"
     if request.endpoint == "lists.preview":
@@ -158,12 +162,12 @@ def _limit_passed() -> str:
     return _("That is too large: the limit is {}. Please send less at a time.").format(size)
 
 
-def _usual(status: int) -> tuple[str, str]:
+def _default_explanation(status: int) -> tuple[str, str]:
     return EXPLANATIONS.get(status) or EXPLANATIONS[400 if status < 500 else 500]  # noqa: PLR2004
 
 
 def _headers_of(error: Exception) -> Mapping[str, str]:
-    """Return the headers that say what to do instead."""
+    """Return the headers that tell the client how or when to retry."""
     if isinstance(error, Unavailable):
         return {"Retry-After": str(RETRY_SECONDS)}
     headers = error.get_headers() if isinstance(error, HTTPException) else ()
@@ -177,8 +181,8 @@ def _log(status: int, error: Exception) -> None:
         structlog.get_logger().error("http.failed", exc_info=error)
 
 
-def _settle_user(status: int) -> None:
-    """Show the page to a visitor if we cannot find out who is signed in."""
+def _resolve_user(status: int) -> None:
+    """Set `g.user` for the error page, using None if the session cannot safely be looked up."""
     if status >= HTTPStatus.INTERNAL_SERVER_ERROR:
         g.setdefault("user", None)
         return
@@ -188,33 +192,33 @@ def _settle_user(status: int) -> None:
         g.user = None
 
 
-def _back(status: int, text: str, error: Exception) -> Answer | None:
-    """Return to the page that the form was sent from, if it is one of ours."""
-    page = here()
-    if page is None or isinstance(error, NotOverHttps):  # the note would need a cookie
+def _redirect_back(status: int, text: str, error: Exception) -> Answer | None:
+    """Redirect to the form's page with `text` as a flash message; None if that is impossible."""
+    page_url = here()
+    if page_url is None or isinstance(error, NotOverHttps):  # a flash message needs a cookie
         return None
-    response = redirect(page, HTTPStatus.SEE_OTHER)
-    checks = url_for("accounts.show", _anchor="checks")
-    more = checks if isinstance(error, TooManyActive) else None
-    leave_note(response, Note(_with_reference(status, text), more, is_refusal=True))
+    response = redirect(page_url, HTTPStatus.SEE_OTHER)
+    checks_url = url_for("accounts.show", _anchor="checks")
+    details_url = checks_url if isinstance(error, TooManyActive) else None
+    leave_note(response, Note(_with_request_id(status, text), details_url, is_refusal=True))
     return response
 
 
-def _with_reference(status: int, text: str) -> str:
+def _with_request_id(status: int, text: str) -> str:
     if status < HTTPStatus.INTERNAL_SERVER_ERROR:
         return text
     return " ".join((text, _("Reference: {}").format(request_id())))
 
 
-def _page(status: int, text: str) -> Response:
+def _error_page(status: int, text: str) -> Response:
     keep_private()
-    is_ours = status >= HTTPStatus.INTERNAL_SERVER_ERROR
+    is_server_error = status >= HTTPStatus.INTERNAL_SERVER_ERROR
     body = render_template(
         "error.html",
         status=status,
-        title=_usual(status)[0],
+        title=_default_explanation(status)[0],
         text=text,
         back=g.get("back"),
-        reference=request_id() if is_ours else None,
+        reference=request_id() if is_server_error else None,
     )
     return make_response(body, status)

@@ -1,8 +1,9 @@
-"""Which forms are accepted: those of a page of this site that the same browser has opened.
+"""CSRF protection and size limits for the site's forms.
 
-A form contains a token that only such a page can know. It is derived from a cookie, and masked with
-random bytes that are new in every answer. So nothing of it appears twice, and the length of a
-compressed page does not reveal it, whatever text a request makes the page repeat.
+A form is accepted only from a page of this site that the same browser has opened. Its CSRF token is
+an HMAC of the session cookie or, without a session, of a separate random cookie. The HMAC is XORed
+with a fresh random mask in every response, so that the length of a compressed page cannot reveal
+it, even if the page echoes an attacker's text (the BREACH attack).
 """
 
 import hmac
@@ -29,23 +30,23 @@ from web.http.visitor import (
 COOKIE = "form"
 TOKEN_FIELD = "csrf_token"  # noqa: S105 - the name of a field
 AUTHOR_FIELD = "author"
-"""The ID of the account that a long form was shown to."""
+"""A hidden field in forms with much text: the ID of the user to whom the form was shown."""
 MASK_BYTES = 32
-_REPORT_FIELDS = 3_000
-"""A logo comes with all boxes of the report's form."""
+_MAX_REPORT_FIELDS = 3_000
+"""The field limit for a logo upload, which submits the whole report form with it."""
 LARGE_FORMS = {
     **dict.fromkeys(
         ("lists.add", "lists.create", "lists.preview", "lists.remove", "lists.set_role"),
         2 * 1024 * 1024,
     ),
     **dict.fromkeys(("reports.preview", "reports.share"), 512 * 1024),
-    # More than a logo may have, so that a refusal can give back what was typed.
+    # Above the logo limit, so that an oversized logo is rejected without losing the typed text.
     "reports.change_logo": 2 * MAX_LOGO_BYTES,
 }
-"""The most bytes of the forms that may be larger than others, by route."""
+"""The maximum body size in bytes, for endpoints that accept more than the default."""
 SAFE_METHODS = frozenset({"GET", "HEAD", "OPTIONS"})
 BY_LINK = frozenset({"messages.stop"})
-"""Routes with a secret in their address, which mail programs use without opening a page."""
+"""Endpoints authorised by a secret in the URL. Mail clients post to them without a token."""
 
 
 class FormExpired(BadRequest):
@@ -79,50 +80,50 @@ class OtherAccount(Forbidden):
 
 
 def form_token() -> str:
-    """Return the token for the forms of this page, and keep the page out of every cache."""
+    """Return the CSRF token for this page's forms, and mark the page as not cacheable."""
     if "form_token" not in g:
         keep_private()
         mask = secrets.token_bytes(MASK_BYTES)
-        masked = _masked(_expected(site().secret_key), mask)
+        masked = _xor(_unmasked_token(site().secret_key), mask)
         g.form_token = urlsafe_b64encode(mask + masked).decode()
     token: str = g.form_token
     return token
 
 
 def is_foreign(sent: Request) -> bool:
-    """Return whether a form was sent by a page of another site.
+    """Return whether the request `sent` came from a page of another site.
 
-    Current browsers say it themselves over https; otherwise the name in Origin must be ours. For
-    clients that send neither, only the token counts.
+    Current browsers send Sec-Fetch-Site over https; without it, the host in Origin must be ours. A
+    request with neither header passes, and is validated by its CSRF token alone.
     """
-    from_site = sent.headers.get("Sec-Fetch-Site")
-    if from_site is not None:
-        return from_site not in {"same-origin", "none"}
+    fetch_site = sent.headers.get("Sec-Fetch-Site")
+    if fetch_site is not None:
+        return fetch_site not in {"same-origin", "none"}
     origin = sent.headers.get("Origin")
     return origin is not None and _host(origin) != sent.host
 
 
 def is_of_another_account() -> bool:
-    """Return whether the form names an author, and somebody else is signed in."""
+    """Return whether a user is signed in who differs from the form's `AUTHOR_FIELD`, if any."""
     author = request.form.get(AUTHOR_FIELD)
     user = None if author is None else current_user()
     return user is not None and author != str(user.id)
 
 
 def limit_form_size() -> None:
-    """Give a route with a large form its own limit. Call this before the form is read."""
+    """Raise the size limits for an endpoint in `LARGE_FORMS`. Call this before reading the form."""
     if request.endpoint in LARGE_FORMS:
         request.max_content_length = LARGE_FORMS[request.endpoint]
         request.max_form_memory_size = LARGE_FORMS[request.endpoint]
     if request.endpoint == "reports.change_logo":
-        request.max_form_parts = _REPORT_FIELDS
+        request.max_form_parts = _MAX_REPORT_FIELDS
 
 
 def install(app: Flask) -> None:
-    """Check every form, and give browsers without a session a cookie for theirs."""
+    """Validate submitted forms, and set the CSRF cookie for browsers without a session."""
 
     @app.before_request
-    def check() -> None:
+    def validate_form() -> None:
         if request.method in SAFE_METHODS or is_api():
             return
         keep_private()
@@ -134,48 +135,52 @@ def install(app: Flask) -> None:
             raise ForeignForm
         if is_of_another_account():
             raise OtherAccount
-        if not _is_right(request.form.get(TOKEN_FIELD, "")):
+        if not _is_valid_token(request.form.get(TOKEN_FIELD, "")):
             if site().https and _is_plain_http(request):
                 structlog.get_logger().warning("form.not_over_https", because="PPCFETCH_HTTPS=true")
                 raise NotOverHttps
             raise FormExpired
 
     @app.after_request
-    def remember(response: Response) -> Response:
+    def set_csrf_cookie(response: Response) -> Response:
         if "form_cookie" in g:
             set_cookie(response, COOKIE, g.form_cookie)
         return response
 
 
-def _is_plain_http(sent: Request) -> bool:
-    """Ask the browser first: a proxy that the settings do not mention hides its https from us."""
-    page = sent.origin or sent.referrer or sent.url
-    return page.startswith("http:") and not (session_token() or cookie(COOKIE))
+def _is_plain_http(submission: Request) -> bool:
+    """Return whether the form came from an http page, without our cookies.
+
+    The browser's headers take precedence: behind an unconfigured proxy, https looks like http.
+    """
+    page_url = submission.origin or submission.referrer or submission.url
+    return page_url.startswith("http:") and not (session_token() or cookie(COOKIE))
 
 
-def _is_right(token: str) -> bool:
+def _is_valid_token(token: str) -> bool:
     try:
-        sent = urlsafe_b64decode(token)
+        decoded = urlsafe_b64decode(token)
     except ValueError:
         return False
-    mask, masked = sent[:MASK_BYTES], sent[MASK_BYTES:]
+    mask, masked = decoded[:MASK_BYTES], decoded[MASK_BYTES:]
     return len(masked) == MASK_BYTES and any(
-        hmac.compare_digest(_masked(masked, mask), _expected(key)) for key in site().accepted_keys
+        hmac.compare_digest(_xor(masked, mask), _unmasked_token(key))
+        for key in site().accepted_keys
     )
 
 
-def _expected(key: str) -> bytes:
-    """Return what all tokens of this browser contain."""
-    known = session_token() or cookie(COOKIE)
-    if not known:
+def _unmasked_token(key: str) -> bytes:
+    """Return the HMAC of the browser's cookie, generating a CSRF cookie if it has none."""
+    browser_token = session_token() or cookie(COOKIE)
+    if not browser_token:
         if "form_cookie" not in g:
             g.form_cookie = secrets.token_urlsafe(MASK_BYTES)
-        known = g.form_cookie
-    return hmac.digest(key.encode(), known.encode(), "sha256")
+        browser_token = g.form_cookie
+    return hmac.digest(key.encode(), browser_token.encode(), "sha256")
 
 
-def _masked(text: bytes, mask: bytes) -> bytes:
-    return bytes(one ^ other for one, other in zip(text, mask, strict=True))
+def _xor(data: bytes, mask: bytes) -> bytes:
+    return bytes(byte ^ mask_byte for byte, mask_byte in zip(data, mask, strict=True))
 
 
 def _host(origin: str) -> str | None:
@@ -186,7 +191,7 @@ def _host(origin: str) -> str | None:
 
 
 def _log_foreign() -> None:
-    """Say what was expected: behind a proxy that changes the host name, all forms look foreign."""
+    """Log the expected host too: if a proxy rewrites it, every form appears to be cross-site."""
     structlog.get_logger().warning(
         "form.foreign",
         expected_host=request.host,

@@ -1,6 +1,7 @@
-"""Health checks: whether the process runs, and whether it can serve pages. And its metrics.
+"""Monitoring endpoints: `/livez` (liveness), `/readyz` (readiness) and `/metrics` (Prometheus).
 
-`/readyz` asks database and Redis at the same time and answers within two seconds.
+`/readyz` probes the database and Redis concurrently, and responds within two seconds. Redis is
+reported as "stream", because its streams deliver jobs to the workers.
 """
 
 import time
@@ -25,10 +26,10 @@ from ppcfetch.wiring.site import Services
 from web.http.visitor import services, site
 
 PATIENCE = timedelta(seconds=2)
-"""With a shorter limit, a busy machine would report a site as unavailable that serves pages."""
+"""With a shorter timeout, a working site on a busy machine would be reported as unavailable."""
 
 REUSED_FOR = timedelta(seconds=3)
-"""How long an answer is given to further requests."""
+"""How long a successful probe's result is reused."""
 
 BETWEEN_WARNINGS = timedelta(seconds=30)
 
@@ -44,13 +45,13 @@ class Health:
     database: bool
     """The database can be read."""
     schema: bool
-    """This release can work on its schema."""
+    """This release is compatible with the database's schema."""
     stream: bool
-    """Redis takes writes. Without it requests are stored, but wait for a sweep."""
+    """Redis accepts writes. Otherwise new jobs are stored, but wait for a worker's next sweep."""
     takes_writes: bool = True
-    """The database takes writes. Without that, pages can only be read."""
+    """The database accepts writes. Otherwise the site is read-only."""
     outdated: str = ""
-    """Why this release is too old for the schema."""
+    """Why this release is too old for the schema; normally empty."""
 
     @property
     def is_ready(self) -> bool:
@@ -59,7 +60,7 @@ class Health:
 
     @property
     def reason(self) -> str:
-        """What is wrong, for anybody to read; empty if everything works."""
+        """A description of the problem that is safe to publish; empty if everything works."""
         if not self.database:
             return "the database is unavailable"
         if not self.schema:
@@ -70,10 +71,10 @@ class Health:
 
 
 class Checks:
-    """Return the site's health when called.
+    """A callable that returns the site's `Health`, waiting at most `patience` for the servers.
 
-    A server is asked one question at a time, in a thread of its own. So questions to one that hangs
-    do not pile up, and many callers cost one question.
+    Each server has at most one probe in progress, in a separate thread. So probes of a hung server
+    do not pile up, and concurrent callers share a probe.
     """
 
     def __init__(
@@ -84,103 +85,103 @@ class Checks:
         patience: timedelta = PATIENCE,
         now: Callable[[], float] = time.monotonic,
     ) -> None:
-        self._questions = {"database": database_facts, "stream": probe_stream}
-        self._threads = ThreadPoolExecutor(len(self._questions), thread_name_prefix="health")
-        self._asked: dict[str, tuple[Future[Any], float]] = {}
+        self._probes = {"database": database_facts, "stream": probe_stream}
+        self._executor = ThreadPoolExecutor(len(self._probes), thread_name_prefix="health")
+        self._latest_probes: dict[str, tuple[Future[Any], float]] = {}
         self._lock = Lock()
-        self._patience = patience.total_seconds()
+        self._timeout = patience.total_seconds()
         self._now = now
         self._warned_at: float | None = None
 
     def __call__(self) -> Health:
-        """Ask both servers. One that does not answer in time counts as unavailable."""
-        deadline = time.monotonic() + self._patience
-        asked = {name: self._ask(name) for name in self._questions}
-        faults = {name: self._fault(answer, deadline) for name, answer in asked.items()}
-        facts = None if faults["database"] else asked["database"].result()
+        """Probe both servers. A server that does not respond in time counts as unavailable."""
+        deadline = time.monotonic() + self._timeout
+        futures = {name: self._start_probe(name) for name in self._probes}
+        errors = {name: self._await_error(future, deadline) for name, future in futures.items()}
+        facts = None if errors["database"] else futures["database"].result()
         health = Health(
             database=facts is not None,
             schema=facts is not None and facts.is_fit,
-            stream=not faults["stream"],
+            stream=not errors["stream"],
             takes_writes=facts is None or facts.takes_writes,
             outdated="" if facts is None else facts.outdated,
         )
         if facts is not None and not facts.is_fit:
-            faults["database"] = f"schema at {facts.revision}, the code wants {facts.head}"
+            errors["database"] = f"schema at {facts.revision}, the code wants {facts.head}"
         if not health.is_ready:
-            self._warn(faults)
+            self._warn_throttled(errors)
         return health
 
-    def _ask(self, name: str) -> "Future[Any]":
-        """Return the current question, one that was answered just now, or a new one."""
+    def _start_probe(self, name: str) -> "Future[Any]":
+        """Return the future of a running or recently successful probe, or start a new probe."""
         with self._lock:
-            answer, at = self._asked.get(name, (None, 0.0))
-            is_recent = self._now() - at < REUSED_FOR.total_seconds()
-            if answer is None or (answer.done() and (answer.exception() or not is_recent)):
-                answer = self._threads.submit(self._questions[name])
-                self._asked[name] = answer, self._now()
-            return answer
+            future, started_at = self._latest_probes.get(name, (None, 0.0))
+            is_recent = self._now() - started_at < REUSED_FOR.total_seconds()
+            if future is None or (future.done() and (future.exception() or not is_recent)):
+                future = self._executor.submit(self._probes[name])
+                self._latest_probes[name] = future, self._now()
+            return future
 
-    def _fault(self, answer: "Future[Any]", deadline: float) -> str:
-        """Wait for an answer; return why there is none, or an empty text."""
+    def _await_error(self, future: "Future[Any]", deadline: float) -> str:
+        """Wait for a probe, and return its error message, or "" if it succeeded."""
         try:
-            answer.result(timeout=max(0.0, deadline - time.monotonic()))
+            future.result(timeout=max(0.0, deadline - time.monotonic()))
         except TookTooLong:
-            return f"no answer within {self._patience:g} s"
-        except Unavailable as unavailable:
-            return str(unavailable) or type(unavailable).__name__
+            return f"no answer within {self._timeout:g} s"
+        except Unavailable as error:
+            return str(error) or type(error).__name__
         return ""
 
-    def _warn(self, faults: dict[str, str]) -> None:
+    def _warn_throttled(self, errors: dict[str, str]) -> None:
         now = self._now()
         if self._warned_at is None or now - self._warned_at >= BETWEEN_WARNINGS.total_seconds():
             self._warned_at = now
-            structlog.get_logger().warning("site.not_ready", **faults)
+            structlog.get_logger().warning("site.not_ready", **errors)
 
 
 def install(app: Flask, services: Services) -> None:
-    """Prepare the checks. Nothing is asked before the first request for them."""
-    checks = Checks(services.database_facts, services.probe_stream)
-    app.extensions["ppcfetch.health"] = checks
+    """Attach the health checker to the app. Nothing is probed until `/readyz` is requested."""
+    checker = Checks(services.database_facts, services.probe_stream)
+    app.extensions["ppcfetch.health"] = checker
 
 
 @blueprint.get("/livez")
 def livez() -> Response:
-    """Answer without asking anything."""
-    return _fresh(jsonify(status="ok"), HTTPStatus.OK)
+    """Report that the process is alive, without contacting any server."""
+    return _uncached(jsonify(status="ok"), HTTPStatus.OK)
 
 
 @blueprint.get("/readyz")
 def readyz() -> Response:
-    """Say whether pages can be served, and what does not work.
+    """Report whether pages can be served, and what does not work.
 
     If only writing or Redis fails, pages can still be read: that is degraded, not unavailable.
     """
     health: Health = current_app.extensions["ppcfetch.health"]()
     parts = {"database": health.database, "schema": health.schema, "stream": health.stream}
     if not health.reason:
-        return _fresh(jsonify(status="ok", **parts), HTTPStatus.OK)
+        return _uncached(jsonify(status="ok", **parts), HTTPStatus.OK)
     if health.is_ready:
-        return _fresh(jsonify(status="degraded", reason=health.reason, **parts), HTTPStatus.OK)
+        return _uncached(jsonify(status="degraded", reason=health.reason, **parts), HTTPStatus.OK)
     body = jsonify(status="unavailable", reason=health.reason, **parts)
-    return _fresh(body, HTTPStatus.SERVICE_UNAVAILABLE)
+    return _uncached(body, HTTPStatus.SERVICE_UNAVAILABLE)
 
 
 @blueprint.get("/metrics")
 def metrics() -> Response:
-    """Return what Prometheus reads, to those who know the token."""
+    """Return the Prometheus metrics if the bearer token is correct; 404 if none is configured."""
     token = site().metrics_token
     if token is None:
         raise NotFound
-    given = request.headers.get("Authorization", "")
-    if not compare_digest(given.encode(), f"Bearer {token}".encode()):
-        response = _fresh(Response(HOW_TO_ASK, mimetype="text/plain"), HTTPStatus.UNAUTHORIZED)
+    authorization = request.headers.get("Authorization", "")
+    if not compare_digest(authorization.encode(), f"Bearer {token}".encode()):
+        response = _uncached(Response(HOW_TO_ASK, mimetype="text/plain"), HTTPStatus.UNAUTHORIZED)
         response.headers["WWW-Authenticate"] = "Bearer"
         return response
-    return _fresh(Response(services().read_metrics(), content_type=CONTENT_TYPE), HTTPStatus.OK)
+    return _uncached(Response(services().read_metrics(), content_type=CONTENT_TYPE), HTTPStatus.OK)
 
 
-def _fresh(body: Response, status: HTTPStatus) -> Response:
+def _uncached(body: Response, status: HTTPStatus) -> Response:
     response = make_response(body, status)
     response.headers["Cache-Control"] = "no-store"
     return response

@@ -1,6 +1,6 @@
-"""A note for the next page, such as why a form was refused.
+"""Flash messages ("notes"): one-time messages for the next page, such as why a form was rejected.
 
-People stay on the page that they sent a form from; the note reaches it in a signed cookie.
+A view attaches the message to its redirect in a signed cookie, and the next page displays it.
 """
 
 from contextlib import suppress
@@ -15,12 +15,12 @@ from web.http.visitor import cookie, set_cookie, site
 
 COOKIE = "note"
 LIFE = timedelta(minutes=1)
-"""How long a note waits for its page."""
+"""An undisplayed message expires after this time."""
 
 
 @dataclass(frozen=True, slots=True)
 class Note:
-    """A sentence, and perhaps an address where there is more about it."""
+    """A flash message. `more` is a URL with details; `is_refusal` marks an error message."""
 
     text: str
     more: str | None = None
@@ -28,36 +28,36 @@ class Note:
 
 
 def leave_note(response: Answer, note: Note) -> None:
-    """Have the next page show a note."""
+    """Attach a flash message to `response`, for the next page to show."""
     set_cookie(response, COOKIE, _signer().dumps(astuple(note)), LIFE)
 
 
 def take_note() -> Note | None:
-    """Return the note for this page, which is then forgotten."""
-    given = cookie(COOKIE)
-    if not given:
+    """Return the pending flash message, if any, and mark its cookie for deletion."""
+    signed_note = cookie(COOKIE)
+    if not signed_note:
         return None
-    g.note_taken = given
+    g.note_taken = signed_note
     try:
-        return Note(*_signer().loads(given))
+        return Note(*_signer().loads(signed_note))
     except BadSignature:
         return None
 
 
 def repeat_note(response: Answer) -> None:
-    """Show a page's note again, after the page has submitted a form before anybody could read it.
+    """Flash a message again, because its page auto-submitted a form before it could be read.
 
-    Such a form sends `g.note_taken`, the signed note, in its field `note`.
+    Such a form sends the signed message, `g.note_taken`, in its `note` field.
     """
     with suppress(BadSignature):
         leave_note(response, Note(*_signer().loads(request.form.get("note", ""))))
 
 
 def install(app: Flask) -> None:
-    """Delete the cookie of a note that was shown."""
+    """Add the hook that deletes a flash message's cookie once the message has been shown."""
 
     @app.after_request
-    def forget(response: Response) -> Response:
+    def delete_cookie(response: Response) -> Response:
         if "note_taken" in g:
             set_cookie(response, COOKIE, "", timedelta(0))
         return response

@@ -1,6 +1,8 @@
-"""Pages call ads invented if the database says so, whatever the site was started with.
+"""Keep the site's configuration in step with what the database records about its data.
 
-The site learns in the same way that it is a drill, or that its release is too old for the schema.
+The database's origin says whether its ads are real or invented by the emulator, and whether it is a
+copy for a restore rehearsal (a drill). This overrides the start-up settings. The same periodic
+query detects that this release has become too old for the schema.
 """
 
 from contextlib import suppress
@@ -19,28 +21,28 @@ from web.config import SiteConfig
 from web.domain_page.cache import PageCache
 
 _RECHECK_SECONDS = 3.0
-_WITHOUT_DATABASE = frozenset({"/livez", "/readyz"})
+_HEALTH_PATHS = frozenset({"/livez", "/readyz"})
 
 
 def install(app: Flask, catalogue: Catalogue) -> None:
-    """Keep the site's settings in line with its database. Install it before what reads them."""
-    started: SiteConfig = app.extensions["ppcfetch.site"]
+    """Add the hook that updates the configuration. Call this before adding hooks that read it."""
+    initial: SiteConfig = app.extensions["ppcfetch.site"]
     lock = Lock()
     recheck_at = 0.0
 
     @app.before_request
     def follow_origin() -> None:
         nonlocal recheck_at
-        if monotonic() < recheck_at or request.path in _WITHOUT_DATABASE:
+        if monotonic() < recheck_at or request.path in _HEALTH_PATHS:
             return
-        if not lock.acquire(blocking=not recheck_at):  # Only the first reading is waited for.
+        if not lock.acquire(blocking=not recheck_at):  # Block only until the first query has run.
             return
         try:
             if monotonic() < recheck_at:
                 return
             with suppress(DatabaseUnavailable):
                 origin, outdated = catalogue.read(lambda db: (read_origin(db), why_outdated(db)))
-                config = replace(_config_for(started, origin), outdated=outdated)
+                config = replace(_apply_origin(initial, origin), outdated=outdated)
                 if config != app.extensions["ppcfetch.site"]:
                     app.extensions["ppcfetch.site"] = config
                     app.extensions["ppcfetch.pages"] = PageCache(catalogue)
@@ -49,9 +51,9 @@ def install(app: Flask, catalogue: Catalogue) -> None:
             lock.release()
 
 
-def _config_for(started: SiteConfig, origin: Origin) -> SiteConfig:
+def _apply_origin(initial: SiteConfig, origin: Origin) -> SiteConfig:
     config = replace(
-        started,
+        initial,
         source_problem=origin.problem,
         source_advice=origin.advice,
         only_country=origin.only_country,
@@ -60,7 +62,7 @@ def _config_for(started: SiteConfig, origin: Origin) -> SiteConfig:
     if origin.kind is AdKind.INVENTED:
         return replace(config, invented=True, archive_site=None)
     if origin.kind is AdKind.REAL:
-        public = started.public and not started.is_public_as_demo
+        public = initial.public and not initial.is_public_as_demo
         return replace(
             config, invented=False, archive_site=PUBLIC_ARCHIVE, examples=(), public=public
         )

@@ -1,4 +1,4 @@
-"""Links that fail only because of their last characters. The error handler redirects them.
+"""Repair URLs that fail because of trailing punctuation, so that the error handler can redirect.
 
 Mail and chat programs often include the punctuation after a link, as in `/domains/shop.example).`
 """
@@ -14,9 +14,9 @@ _STRAY_ENDINGS = "/)]}>.,;:!*'\"” "
 
 
 def address_without_stray_ending() -> str | None:
-    """Return the request's address without a final slash or punctuation.
+    """Return the request's URL without any trailing slash or punctuation.
 
-    Return None if the path has no such ending, or if the rest of it matches no route.
+    Return None if the path has no such ending, or if the trimmed path matches no route.
     """
     path = request.path.rstrip(_STRAY_ENDINGS) or "/"
     if path == request.path:

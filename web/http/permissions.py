@@ -1,6 +1,9 @@
-"""Who may open what, checked before every request. Routes that are not listed are refused.
+"""Access control: validate the Host header and the endpoint before every request.
 
-Opening a page changes nothing, with one exception: the inbox notes the visit.
+An endpoint is public, for signed-in users, or for operators (the site's administrators). Endpoints
+that are not listed here are refused, so a new view must be added to one of the sets.
+
+GET requests change nothing, with one exception: the inbox records the visit.
 """
 
 import re
@@ -47,10 +50,9 @@ ALWAYS_OPEN = frozenset(
         "second_factor.send_code",
     }
 )
-"""Also if pages can only be read by people who are signed in.
+"""Endpoints that need no sign-in, even if the site is restricted to signed-in users.
 
-The address of a picture, a report or a person's feed is known only to those meant to see it.
-"""
+Pictures, reports and personal feeds are protected by URLs that only their intended readers know."""
 PUBLIC = ALWAYS_OPEN | frozenset(
     {
         "api.get_ad",
@@ -88,6 +90,7 @@ PUBLIC = ALWAYS_OPEN | frozenset(
         "pages.terms",
     }
 )
+"""Endpoints open to anonymous visitors, subject to the settings; see `_allows_anonymous`."""
 BROWSING = frozenset(
     {
         "api.get_advertiser",
@@ -98,7 +101,7 @@ BROWSING = frozenset(
         "pages.sitemap_file",
     }
 )
-"""Public pages that list domains which somebody has looked up: only for those who may know."""
+"""Public endpoints that reveal which domains users looked up. Open only if `site().public`."""
 SIGNED_IN = frozenset(
     {
         "accounts.change_password",
@@ -203,78 +206,84 @@ SIGNED_IN = frozenset(
         "watch_list.show",
     }
 )
-_SETUP = frozenset({"second_factor.show", "second_factor.turn_on"})
-"""All that is left to somebody who must still set up a second factor."""
+"""Endpoints that require a signed-in user or, in the API, a key."""
+_SECOND_FACTOR_SETUP = frozenset({"second_factor.show", "second_factor.turn_on"})
+"""The only protected endpoints available to a user who must still set up a second factor."""
 FOR_OPERATORS = "ops"
-"""The blueprint whose routes everybody else is refused."""
+"""The blueprint of the operators' console, which is closed to everybody else."""
 
 ANY_NAME = frozenset({"health.livez", "health.metrics", "health.readyz"})
-"""Monitoring asks by address, whatever the site is called."""
+"""Endpoints that accept any Host header, because monitoring systems connect by IP address."""
 
 
 def install(app: Flask) -> None:
-    """Check every request: first the name by which it came, then the route."""
+    """Add the hooks that validate each request's host name and then its endpoint."""
 
     @app.before_request
-    def check_name() -> None:
+    def validate_host() -> None:
         if request.endpoint not in ANY_NAME and not is_trusted(request.host, site().trusted_hosts):
             raise SecurityError("unknown host name")
 
-    app.before_request(_check_route)
+    app.before_request(_authorise_request)
 
 
-def _check_route() -> Response | None:
-    route = request.endpoint
+def _authorise_request() -> Response | None:
+    """Return None to allow the request, or a redirect to sign-in or to second-factor setup.
+
+    A long form is refused rather than redirected, so that the error page can preserve its text.
+    Raises: Unauthorized, Forbidden.
+    """
+    endpoint = request.endpoint
     if is_api():
         user = current_user()  # a wrong key is refused, even where none is needed
-        if user is None and route is not None and not _is_open(route):
+        if user is None and endpoint is not None and not _allows_anonymous(endpoint):
             raise unauthorized("This needs an API key. Create one on your account page.")
-    elif _awaits_setup(route):
+    elif _needs_second_factor_setup(endpoint):
         if is_long_form():
             raise Forbidden("set up a second factor first")
-        setup = redirect(url_for("second_factor.show"), HTTPStatus.SEE_OTHER)
-        return None if route in _SETUP else setup
-    if route is None or _is_open(route):
+        setup_redirect = redirect(url_for("second_factor.show"), HTTPStatus.SEE_OTHER)
+        return None if endpoint in _SECOND_FACTOR_SETUP else setup_redirect
+    if endpoint is None or _allows_anonymous(endpoint):
         return None
     keep_private()
     if request.blueprint == FOR_OPERATORS and (user := current_user()) and user.operator:
         return None
-    is_known = route in PUBLIC | SIGNED_IN
-    if is_known and current_user():
+    is_listed = endpoint in PUBLIC | SIGNED_IN
+    if is_listed and current_user():
         return None
-    page = here()
-    if (is_known or _is_visitor_of_console()) and page and not is_long_form():
-        return redirect(url_for("accounts.show_sign_in", next=page), HTTPStatus.SEE_OTHER)
+    next_url = here()
+    if (is_listed or _is_anonymous_console_visit()) and next_url and not is_long_form():
+        return redirect(url_for("accounts.show_sign_in", next=next_url), HTTPStatus.SEE_OTHER)
     raise Forbidden("sign in first")
 
 
-def _is_visitor_of_console() -> bool:
-    """Return whether a signed-out person opens the console. Its live updates are just refused."""
+def _is_anonymous_console_visit() -> bool:
+    """Return whether a signed-out visitor opens the console. Its htmx updates do not count."""
     is_update = "HX-Request" in request.headers
     return request.blueprint == FOR_OPERATORS and not is_update and not current_user()
 
 
-def _awaits_setup(route: str | None) -> bool:
-    """Return whether the visitor must set up a second factor before using a route.
+def _needs_second_factor_setup(endpoint: str | None) -> bool:
+    """Return whether the visitor must set up a second factor before using an endpoint.
 
-    The start page is open to all, but would look as if signing in had failed.
+    This includes the public start page, which would otherwise look as if signing in had failed.
     """
-    if route is None or (_is_open(route) and route != "pages.home"):
+    if endpoint is None or (_allows_anonymous(endpoint) and endpoint != "pages.home"):
         return False
     session = current_session()
     return session is not None and session.awaits_setup
 
 
-def _is_open(route: str) -> bool:
-    """Return whether everybody may open a route."""
-    if route in ALWAYS_OPEN:
+def _allows_anonymous(endpoint: str) -> bool:
+    """Return whether the site's settings allow this request without signing in."""
+    if endpoint in ALWAYS_OPEN:
         return True
-    is_browsing = route in BROWSING or is_about_advertiser()
-    return route in PUBLIC and not site().signed_in_only and (site().public or not is_browsing)
+    is_browsing = endpoint in BROWSING or is_about_advertiser()
+    return endpoint in PUBLIC and not site().signed_in_only and (site().public or not is_browsing)
 
 
 def is_trusted(host: str, names: Collection[str]) -> bool:
-    """Return whether a Host header has one of these names. Without any, all are trusted."""
+    """Return whether `host` is in `names`, ignoring ports. Empty `names` trusts every host."""
     return not names or _without_port(host) in set(map(_without_port, names))
 
 

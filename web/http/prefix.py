@@ -1,7 +1,7 @@
 """Serve the site under the path of PPCFETCH_SITE_URL, as in https://agency.example/ppc.
 
-The setting alone decides. X-Forwarded-Prefix would not: a proxy that does not set it passes on
-whatever a visitor sends, and mail is written without a request.
+The prefix comes from that setting alone. X-Forwarded-Prefix is unsuitable: a proxy that does not
+set it forwards whatever a visitor sends, and links in e-mails are built outside any request.
 """
 
 from collections.abc import Iterable
@@ -14,32 +14,37 @@ from ppcfetch.infrastructure.counts import OTHER_PREFIX, count
 
 
 class UnderPrefix:
-    """A WSGI application in front of ours, for proxies that remove the prefix and that keep it."""
+    """WSGI middleware that mounts the site at `prefix`, whether or not the proxy strips it."""
 
     def __init__(self, application: Any, prefix: str, routes: Map) -> None:
         self._application = application
         self._prefix = prefix
-        self._beginnings = {"static", *(_beginning(route.rule) for route in routes.iter_rules())}
-        self._is_route = any(route.rule == self._prefix for route in routes.iter_rules())
+        self._segments = {"static", *(_first_segment(route.rule) for route in routes.iter_rules())}
+        self._prefix_is_route = any(route.rule == self._prefix for route in routes.iter_rules())
         self._has_warned = False
 
     def __call__(self, environ: Any, start_response: Any) -> Iterable[bytes]:
-        """Answer a request."""
-        self._compare(environ.get("HTTP_X_FORWARDED_PREFIX"))
+        """Move the prefix to SCRIPT_NAME and call the wrapped application."""
+        self._report_mismatch(environ.get("HTTP_X_FORWARDED_PREFIX"))
         if self._prefix:
             environ["SCRIPT_NAME"] = self._prefix
-            environ["PATH_INFO"] = self._own(environ["PATH_INFO"])
-        answer: Iterable[bytes] = self._application(environ, start_response)
-        return answer
+            environ["PATH_INFO"] = self._strip_prefix(environ["PATH_INFO"])
+        body: Iterable[bytes] = self._application(environ, start_response)
+        return body
 
-    def _own(self, path: str) -> str:
-        """Return a path without the prefix. One of ours may begin like it: /ads/AR1/CR2."""
-        if path == self._prefix and not self._is_route:
+    def _strip_prefix(self, path: str) -> str:
+        """Remove the prefix if the remainder begins like one of our routes.
+
+        Under `/ads`, `/ads/search` becomes `/search`, but the ad page `/ads/AR1/CR2` is unchanged.
+        """
+        if path == self._prefix and not self._prefix_is_route:
             return "/"
-        rest = path.removeprefix(self._prefix)
-        return rest if rest.startswith("/") and _beginning(rest) in self._beginnings else path
+        suffix = path.removeprefix(self._prefix)
+        return (
+            suffix if suffix.startswith("/") and _first_segment(suffix) in self._segments else path
+        )
 
-    def _compare(self, forwarded: str | None) -> None:
+    def _report_mismatch(self, forwarded: str | None) -> None:
         if not forwarded or forwarded.rstrip("/") == self._prefix:
             return
         count(OTHER_PREFIX)
@@ -50,5 +55,5 @@ class UnderPrefix:
             )
 
 
-def _beginning(path: str) -> str:
+def _first_segment(path: str) -> str:
     return path.removeprefix("/").partition("/")[0]

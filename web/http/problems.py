@@ -1,4 +1,4 @@
-"""Errors of the API as RFC 9457 writes them."""
+"""API error responses, in the "problem details" format of RFC 9457."""
 
 from http import HTTPStatus
 
@@ -31,17 +31,17 @@ class InvalidQuestion(PpcFetchError):
     """The query string or the body is not as documented."""
 
     def __init__(self, *errors: WrongValue) -> None:
-        """Store what is wrong."""
-        super().__init__("; ".join(f"{one.name}: {one.problem}" for one in errors))
+        """Store the errors, and join them into the exception's message."""
+        super().__init__("; ".join(f"{error.name}: {error.problem}" for error in errors))
         self.errors = list(errors)
 
     @classmethod
     def of(cls, invalid: ValidationError) -> "InvalidQuestion":
-        """Return what pydantic found, without the values."""
+        """Convert pydantic's validation errors, leaving out the submitted values."""
         return cls(
             *(
-                WrongValue(name=".".join(map(str, one["loc"])) or "body", problem=one["msg"])
-                for one in invalid.errors(include_url=False, include_input=False)
+                WrongValue(name=".".join(map(str, error["loc"])) or "body", problem=error["msg"])
+                for error in invalid.errors(include_url=False, include_input=False)
             )
         )
 
@@ -49,9 +49,9 @@ class InvalidQuestion(PpcFetchError):
 def problem(
     status: int, detail: str, errors: list[WrongValue] | None = None, reference: str | None = None
 ) -> Response:
-    """Return an error for programs."""
+    """Return a JSON error response. `reference` is the request ID, for finding it in the log."""
     title = HTTPStatus(status).phrase
-    found = Problem(
+    body = Problem(
         title=title, status=status, detail=detail, errors=errors or [], reference=reference
     )
-    return Response(found.model_dump_json(exclude_defaults=True), status, mimetype=TYPE)
+    return Response(body.model_dump_json(exclude_defaults=True), status, mimetype=TYPE)

@@ -1,4 +1,8 @@
-"""How often people may do what is expensive, counted across all site processes."""
+"""Rate limits for expensive or sensitive endpoints, enforced with Flask-Limiter.
+
+`ROUTES` gives each limit a key function, which decides whose requests are counted together: those
+of one user, API key or network. The counters are in Redis, shared by all site processes.
+"""
 
 import hmac
 import time
@@ -39,49 +43,52 @@ API_READS = (
 
 SITE_NETWORK_BITS = 64
 KEYS = "{ppcfetch}:limit"
-"""The prefix of the counters in Redis. Our Redis users can access nothing else."""
+"""The key prefix of the counters. Our Redis users cannot access keys outside `{ppcfetch}:`."""
 
 
 def visitor_network() -> str:
-    """Return the visitor's address, or its /64 network for IPv6. ::ffff:192.0.2.1 is IPv4."""
-    text = request.remote_addr or "unknown"
+    """Return the visitor's IPv4 address or IPv6 /64 network. ::ffff:192.0.2.1 counts as IPv4."""
+    remote_addr = request.remote_addr or "unknown"
     try:
-        address = ip_address(text)
+        address = ip_address(remote_addr)
     except ValueError:
-        return text
+        return remote_addr
     if isinstance(address, IPv6Address):
         return str(address.ipv4_mapped or ip_network((address, SITE_NETWORK_BITS), strict=False))
-    return text
+    return remote_addr
 
 
 def account_in_form() -> str:
-    """Return the account in the form, which Redis never sees in plain text."""
+    """Return an HMAC of the form's e-mail address, so that Redis never sees the address itself."""
     try:
-        named = EmailAddress.parse(request.form.get("email", "")).canonical
+        email = EmailAddress.parse(request.form.get("email", "")).canonical
     except NotAllowedNow:
-        named = ""  # no account has it
-    return hmac.new(site().secret_key.encode(), named.encode(), "sha256").hexdigest()
+        email = ""  # invalid addresses belong to no account, and share one counter
+    return hmac.new(site().secret_key.encode(), email.encode(), "sha256").hexdigest()
 
 
 def network_and_account() -> str:
-    """Return the network and the account in the form."""
+    """Return a key that combines the visitor's network and the form's e-mail address."""
     return f"{visitor_network()} {account_in_form()}"
 
 
 def user_or_network() -> str:
-    """Return the user, or the network if nobody is signed in."""
+    """Return a key for the signed-in user, or else for the visitor's network."""
     user = current_user()
     return f"user {user.id}" if user else visitor_network()
 
 
 def _session_or_network() -> str:
-    """Return the user also while a second factor is missing: a whole office may be adding one."""
+    """Like `user_or_network`, but also recognise a user who still lacks a second factor.
+
+    A whole office may be setting up second factors from the same network.
+    """
     session = current_session()
     return f"user {session.user.id}" if session else visitor_network()
 
 
 def key_or_network() -> str:
-    """Return the API key, or the network of a program without one."""
+    """Identify an API client by the ID of its API key, or else by its network."""
     owner = key_owner()
     return f"key {owner.key_id}" if owner else visitor_network()
 
@@ -198,29 +205,30 @@ ROUTES = (
     ("watch_list.agree", "60 per minute", user_or_network),
     ("watch_list.check", "60 per minute", user_or_network),
 )
-"""Route, limit, and what it applies to.
+"""The limits, as (endpoint, rate, key function). An endpoint may have several.
 
-Attempts to sign in are counted before the slow hash. They are counted by account only together
-with the network, so that nobody can lock the owner out from elsewhere.
-"""
+Sign-in attempts are counted before the slow password hash. They are never counted by account alone,
+so that an attacker on another network cannot lock the account's owner out."""
 
 
 def install(app: Flask, storage: str) -> None:
-    """Apply the limits of the table."""
-    limiter = _limiter(app, storage)
-    for endpoint, limit, key in ROUTES:
+    """Wrap the registered views in their limits. `storage` is the URL of the counters' store."""
+    limiter = _build_limiter(app, storage)
+    for endpoint, limit, key_func in ROUTES:
         view: View = app.view_functions[endpoint]
-        counted: View = limiter.limit(limit, key_func=key)(view)
-        app.view_functions[endpoint] = _explained(counted, limiter)
+        limited_view: View = limiter.limit(limit, key_func=key_func)(view)
+        app.view_functions[endpoint] = _with_retry_message(limited_view, limiter)
 
 
-def _limiter(app: Flask, storage: str) -> Limiter:
+def _build_limiter(app: Flask, storage: str) -> Limiter:
     """Return the limiter. If its store is unavailable, it counts in this process."""
     options: dict[str, object] = {}
     if storage.startswith(("redis", "unix:")):
         # A limiter that waits for a dead store would cause an outage itself.
-        wait = timedelta(milliseconds=200)
-        pool = make_pool(storage.replace("redis+unix:", "unix:"), answer=wait, connecting=wait)
+        timeout = timedelta(milliseconds=200)
+        pool = make_pool(
+            storage.replace("redis+unix:", "unix:"), answer=timeout, connecting=timeout
+        )
         storage, options = "redis://", {"connection_pool": pool, "key_prefix": KEYS}
     return Limiter(
         visitor_network,
@@ -233,21 +241,21 @@ def _limiter(app: Flask, storage: str) -> Limiter:
     )
 
 
-def _explained(view: View, limiter: Limiter) -> View:
-    """Wrap a view so that a person over the limit reads when to try again."""
+def _with_retry_message(view: View, limiter: Limiter) -> View:
+    """Wrap a view so that exceeding its limit raises a 429 that says when to try again."""
 
     @wraps(view)
-    def call(**arguments: object) -> object:
+    def wrapper(**arguments: object) -> object:
         try:
             return view(**arguments)
-        except RateLimitExceeded as breached:
+        except RateLimitExceeded as error:
             limit = limiter.current_limit
             seconds = max(1, ceil(limit.window.reset_time - time.time())) if limit else 60
             structlog.get_logger().warning(
-                "http.limited", route=str(request.url_rule), limit=str(breached.limit.limit)
+                "http.limited", route=str(request.url_rule), limit=str(error.limit.limit)
             )
         wait = duration(timedelta(seconds=seconds))
-        text = _("You have tried this too often. Please try again in {}.").format(wait)
-        raise TooManyRequests(text, retry_after=seconds)
+        message = _("You have tried this too often. Please try again in {}.").format(wait)
+        raise TooManyRequests(message, retry_after=seconds)
 
-    return call
+    return wrapper

@@ -1,4 +1,7 @@
-"""The use cases that start checks, with the limits of this site."""
+"""Let views request work from Google's ad archive, within the site's configured limits.
+
+The work is queued for the workers: a check (an update of a domain's ads) or a search by name.
+"""
 
 from flask import request
 
@@ -9,16 +12,16 @@ from web.http.visitor import services, site
 
 
 def requests() -> Requests:
-    """Return what forms and API operations call."""
-    made, config = services(), site()
+    """Return the service that starts checks, configured for the current form or API request."""
+    site_services, config = services(), site()
     is_api = request.blueprint == "api"
     return Requests(
-        catalogue=made.catalogue,
-        lists=made.lists,
-        watches=made.watches,
-        fetches=made.fetches,
-        imports=made.imports,
-        publisher=made.publisher,
+        catalogue=site_services.catalogue,
+        lists=site_services.lists,
+        watches=site_services.watches,
+        fetches=site_services.fetches,
+        imports=site_services.imports,
+        publisher=site_services.publisher,
         window=config.stale_window,
         reach=config.reach,
         at_once=config.fetches_at_once,
@@ -29,9 +32,9 @@ def requests() -> Requests:
 
 
 def require_feature(feature: Feature) -> None:
-    """Raise NotAllowedNow, with the reason, if the site's source lacks a feature."""
-    if missing := site().source.lacking(feature):
-        raise NotAllowedNow(missing)
+    """Raise NotAllowedNow, with the reason, if the configured archive source lacks a feature."""
+    if reason := site().source.lacking(feature):
+        raise NotAllowedNow(reason)
 
 
 def ask_by_name(text: str, user_id: int) -> None:

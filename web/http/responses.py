@@ -1,4 +1,7 @@
-"""What every answer has: security headers, an ID, a log event, and compression if it is text."""
+"""Post-process every response: add security headers and a request ID, compress text, and log.
+
+`create_app` installs the hooks. Static files bypass Flask, and share only `static_headers`.
+"""
 
 import gzip
 import re
@@ -18,7 +21,7 @@ POLICY = (
 YEAR_SECONDS = 365 * 24 * 60 * 60
 GIVEN_ID = re.compile(r"[0-9A-Za-z-]{8,64}")
 QUIET_PATHS = frozenset({"/livez", "/metrics", "/readyz"})
-SECRET_PATH = "/reports/"  # noqa: S105 - what follows it is the secret
+SECRET_PATH = "/reports/"  # noqa: S105 - a shared report's secret token follows this prefix
 UNLISTED = {"Referrer-Policy": "no-referrer", "X-Robots-Tag": "noindex, nofollow, noarchive"}
 COMPRESSED_TYPES = frozenset(
     {
@@ -35,7 +38,7 @@ MIN_COMPRESSED_BYTES = 860
 
 
 def static_headers(*, https: bool) -> Mapping[str, str]:
-    """Return the headers that every answer has, including files and errors."""
+    """Return the security headers for all responses, including static files and errors."""
     headers = {
         "Content-Security-Policy": POLICY,
         "X-Content-Type-Options": "nosniff",
@@ -51,27 +54,27 @@ def static_headers(*, https: bool) -> Mapping[str, str]:
 
 
 def request_id() -> str:
-    """Return the request's ID: the one from the proxy if it is usable, otherwise a random one."""
-    found = g.get("request_id")
-    if not isinstance(found, str):
-        given = request.headers.get("X-Request-ID", "")
-        found = given if GIVEN_ID.fullmatch(given) else secrets.token_hex(8)
-        g.request_id = found
-    return found
+    """Return the request's ID: the proxy's X-Request-ID if well formed, otherwise a random ID."""
+    identifier = g.get("request_id")
+    if not isinstance(identifier, str):
+        header = request.headers.get("X-Request-ID", "")
+        identifier = header if GIVEN_ID.fullmatch(header) else secrets.token_hex(8)
+        g.request_id = identifier
+    return identifier
 
 
 def install(app: Flask, *, https: bool) -> None:
-    """Complete every answer."""
+    """Add the hooks that time each request and finish its response. `https` enables HSTS."""
     headers = static_headers(https=https)
 
     @app.before_request
-    def begin() -> None:
+    def start_request() -> None:
         g.started = time.monotonic()
         structlog.contextvars.clear_contextvars()
         structlog.contextvars.bind_contextvars(request_id=request_id())
 
     @app.after_request
-    def complete(response: Response) -> Response:
+    def finish_response(response: Response) -> Response:
         _compress(response)
         response.headers.update(headers)
         if request.path.startswith(SECRET_PATH):
@@ -82,13 +85,13 @@ def install(app: Flask, *, https: bool) -> None:
 
 
 def _compress(response: Response) -> None:
-    """Compress text for a browser that accepts it.
+    """Gzip a text response if the client accepts it.
 
-    Pages may repeat parts of the request, so nothing secret in them may be the same twice: form
-    tokens are masked, see `web.http.forms`.
+    Pages may echo parts of the request, so the compressed length could leak a secret that is the
+    same in every response (BREACH). That is why `web.http.forms` masks CSRF tokens.
     """
-    kind = response.mimetype or ""
-    is_text = kind.startswith("text/") or kind in COMPRESSED_TYPES
+    mimetype = response.mimetype or ""
+    is_text = mimetype.startswith("text/") or mimetype in COMPRESSED_TYPES
     if not is_text or (response.content_length or 0) < MIN_COMPRESSED_BYTES:
         return
     response.vary.add("Accept-Encoding")
@@ -98,17 +101,17 @@ def _compress(response: Response) -> None:
 
 
 def _log(response: Response) -> None:
-    """Log the route, and not the path, since that contains what a visitor looks for."""
+    """Record metrics, and log the route pattern: the path would reveal what a visitor looks for."""
     if request.path in QUIET_PATHS and response.status_code == 200:  # noqa: PLR2004 - HTTP's own number
         return
-    took = time.monotonic() - g.get("started", time.monotonic())
+    seconds = time.monotonic() - g.get("started", time.monotonic())
     count("http_requests", f"{response.status_code // 100}xx")
-    observe("http_request_seconds", took)
+    observe("http_request_seconds", seconds)
     structlog.get_logger().info(
         "http.request",
         method=request.method,
         route=str(request.url_rule) if request.url_rule else None,
         status=response.status_code,
-        duration_ms=round(took * 1000, 1),
+        duration_ms=round(seconds * 1000, 1),
         request_id=request_id(),
     )

@@ -1,4 +1,4 @@
-"""Where people come back to: the page that they were on, with its query string."""
+"""Find the URL to send a visitor back to after signing in or submitting a form."""
 
 from urllib.parse import quote, urlsplit
 
@@ -23,52 +23,53 @@ SIGNING_IN = frozenset(
         "second_factor.send_code",
     }
 )
-"""Pages on the way. They pass on where the person came from."""
+"""The endpoints of the sign-in flow, which pass the return URL along in `next`."""
 
 MAX_QUOTED_LENGTH = 2_000
-"""Longer addresses lose their query string, since servers refuse long request lines."""
+"""Longer URLs lose their query string, since servers refuse long request lines."""
 PATH_SAFE = "/:@!$&'()*+,;=~"
 QUERY_SAFE = PATH_SAFE + "%?[]"
 
 
 def here() -> str | None:
-    """Return the address of the page that the person sees; None if it is not known.
+    """Return the path and query string of the page to return to, or None if unknown or secret.
 
-    A form and a part of a page were requested by a page, which the browser names.
+    This is normally the requested URL. It is `next` during sign-in, and the referrer for a form
+    submission or an htmx request.
     """
     if request.path.startswith(SECRET_PATH):
         return None  # an error page would put the secret in its link to sign in
     if request.endpoint in SIGNING_IN:
-        return safe_path(_passed_on(), "") or None
+        return safe_path(_next_parameter(), "") or None
     if request.method not in SAFE_METHODS or "HX-Request" in request.headers:
-        return _sender()
-    return _short(with_query(quote(request.root_path + request.path, safe=PATH_SAFE)))
+        return _local_referrer()
+    return _short_safe_url(with_query(quote(request.root_path + request.path, safe=PATH_SAFE)))
 
 
 def with_query(path: str) -> str:
-    """Return a path with the query string of the request, which is not interpreted."""
+    """Append the request's query string to `path`, without parsing it."""
     query = quote(request.query_string, safe=QUERY_SAFE)
     return f"{path}?{query}" if query else path
 
 
-def _passed_on() -> str | None:
+def _next_parameter() -> str | None:
     try:
         return request.values.get("next")
     except RequestEntityTooLarge:  # the form was never read
         return request.args.get("next")
 
 
-def _sender() -> str | None:
+def _local_referrer() -> str | None:
     try:
-        sender = urlsplit(request.referrer or "")
+        referrer = urlsplit(request.referrer or "")
     except ValueError:
         return None
-    if sender.netloc != request.host:
+    if referrer.netloc != request.host:
         return None
-    return _short(sender._replace(scheme="", netloc="", fragment="").geturl())
+    return _short_safe_url(referrer._replace(scheme="", netloc="", fragment="").geturl())
 
 
-def _short(address: str) -> str | None:
-    if len(quote(address)) > MAX_QUOTED_LENGTH:
-        address = address.partition("?")[0]
-    return safe_path(address, "") or None
+def _short_safe_url(url: str) -> str | None:
+    if len(quote(url)) > MAX_QUOTED_LENGTH:
+        url = url.partition("?")[0]
+    return safe_path(url, "") or None

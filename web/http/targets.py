@@ -1,7 +1,8 @@
-"""Advertisers have the pages and forms of domains, below an address of their own.
+"""Routing for targets: the domains and advertisers whose ads can be checked.
 
-`url_for("domains.…", domain=ID)` returns that address, so no link needs to tell the two apart.
-For that, the advertiser's route is a view's lowest decorator: it is tried first for a link.
+Advertisers share the views of domains, under `/advertisers/`. Given an advertiser's ID,
+`url_for("domains.…", domain=ID)` builds that URL, so links need not distinguish the two. For this
+to work, the advertiser route must be a view's lowest decorator, which `url_for` tries first.
 """
 
 from flask import Flask, request
@@ -18,7 +19,7 @@ ADVERTISERS = "/advertisers/"
 
 
 class _AdvertiserConverter(BaseConverter):
-    """Leaves the addresses of domains to the next rule of the endpoint."""
+    """Builds URLs only for advertiser IDs, so domains fall through to the endpoint's next rule."""
 
     def to_url(self, value: object) -> str:
         if not DomainName(str(value)).advertiser_id:
@@ -32,17 +33,17 @@ def install(app: Flask) -> None:
 
 
 def is_about_advertiser() -> bool:
-    """Return whether the request came by an advertiser's address."""
+    """Return whether the request's path is under `/advertisers/`, on the site or in the API."""
     return request.path.removeprefix(API.rstrip("/")).startswith(ADVERTISERS)
 
 
 def target_of(name: str) -> DomainName:
-    """Return the domain or advertiser in the request's address. Raises: InvalidDomain."""
+    """Parse `name` as an advertiser or a domain, depending on the path. Raises: InvalidDomain."""
     return parse_advertiser(name) if is_about_advertiser() else DomainName.parse(name)
 
 
 def sent_role() -> Role:
-    """Return whether the form calls its domains clients or rivals. Raises: BadRequest."""
+    """Return the role, client or rival, that the form gives its domains. Raises: BadRequest."""
     if request.form.get("role") not in list(Role):
         raise BadRequest(_("A domain is either a client or a rival."))
     return Role(request.form["role"])

@@ -1,9 +1,9 @@
-"""A long form that was refused comes back with its text, also after the session has ended.
+"""Give users their text back when a long form is rejected, even after their session has ended.
 
-A form takes part by including `parts/author.html`, which names the account that it was shown to.
-Nothing is stored: the text is only in the answer to the browser that sent it. That answer gets a
-valid form token only if the browser says that our own page sent the form. Another account can
-neither send the form nor see its text.
+A form counts as long if it includes `parts/author.html`, a hidden field with the user's ID. The
+error handler then calls `show_unsent`. Nothing is stored: the text is only echoed to the browser
+that sent it. That response gets a valid CSRF token only if the browser's headers show that our own
+page sent the form. Another user can neither resubmit the form nor see its text.
 """
 
 from flask import Response, make_response, render_template, request
@@ -34,11 +34,11 @@ _LABELS = {
     "words": _("Brand words"),
     "accounts": _("Advertiser IDs"),
 }
-"""The fields that people type into. A colon is followed by a domain, or by the key of a row."""
+"""Labels by text field. In a field's name, a colon is followed by a domain or a row's key."""
 
 
 def label_of(field: str) -> str | None:
-    """Return what people call a field of a long form; None unless they type into it."""
+    """Return a text field's label, else None: `name:oak.example` gives "Name for oak.example"."""
     kind, colon, key = field.partition(":")
     label = _LABELS.get(kind + colon)
     return label and label.format(key.partition("/")[0])
@@ -58,21 +58,21 @@ def is_long_form() -> bool:
 def show_unsent(status: int, reason: str) -> Response:
     """Show the text of a refused long form, to copy or to send again."""
     keep_private()
-    is_others = is_of_another_account()
-    texts, others = [], []
+    is_other_user = is_of_another_account()
+    text_fields, hidden_fields = [], []
     for field, value in request.form.items(multi=True):
-        label = None if is_others or not value.strip() else label_of(field)
+        label = None if is_other_user or not value.strip() else label_of(field)
         if label:
-            texts.append((field, label, value))
+            text_fields.append((field, label, value))
         elif field != TOKEN_FIELD:
-            others.append((field, value))
+            hidden_fields.append((field, value))
     page = render_template(
         "unsent.html",
         status=status,
         reason=reason,
-        texts=texts,
-        others=others,
-        is_others=is_others,
+        texts=text_fields,
+        others=hidden_fields,
+        is_others=is_other_user,
         is_own_page="Origin" in request.headers or "Sec-Fetch-Site" in request.headers,
         had_file=any(request.files.values()),
     )

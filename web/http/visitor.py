@@ -1,6 +1,9 @@
-"""Who sent the request: a session token in a cookie, and what this site was made with.
+"""The context of the current request: who sent it, and the site's services and configuration.
 
-Public pages look up the session only if there is a cookie, and set none but that of a note.
+Browsers are identified by a session cookie, and API clients by an API key. Views also use this
+module to sign users in and out, and its hooks set Cache-Control according to who made the request.
+
+Public pages look up the session only if there is a cookie, and set cookies only for flash messages.
 """
 
 from datetime import timedelta
@@ -21,29 +24,29 @@ from ppcfetch.wiring.site import Services
 from web.config import SiteConfig
 
 SESSION = "session"
-"""The cookie with the session token."""
 API = "/api/v1/"
-"""Below this path, only API keys say who somebody is, and errors are written for programs."""
-_TIME_FOR_CODE = timedelta(minutes=10)
+"""Under this path, only API keys authenticate, and errors are returned as JSON."""
+_CODE_ENTRY_TIMEOUT = timedelta(minutes=10)
 _USUAL_PORTS = {"", "80", "443", "8000"}
 
 
 def services() -> Services:
-    """Return the services of this site."""
-    found: Services = current_app.extensions["ppcfetch.services"]
-    return found
+    """Return the app's services, through which views reach the database and Redis."""
+    site_services: Services = current_app.extensions["ppcfetch.services"]
+    return site_services
 
 
 def site() -> SiteConfig:
-    """Return the settings of this site."""
-    found: SiteConfig = current_app.extensions["ppcfetch.site"]
-    return found
+    """Return the site's configuration."""
+    config: SiteConfig = current_app.extensions["ppcfetch.site"]
+    return config
 
 
 def cookie_name(name: str = SESSION, *, https: bool, under_prefix: bool = False) -> str:
-    """Return the full name of a cookie. Its beginning makes browsers refuse a planted one.
+    """Add the prefix that makes browsers reject a planted cookie, if the site uses https.
 
-    The stricter `__Host-` is only allowed for cookies that all programs on the host receive.
+    The stricter `__Host-` requires the cookie path `/`, so a site that is served under a path
+    (`under_prefix`) uses `__Secure-`.
     """
     if not https:
         return name
@@ -51,14 +54,14 @@ def cookie_name(name: str = SESSION, *, https: bool, under_prefix: bool = False)
 
 
 def cookie(name: str) -> str:
-    """Return the value of one of our cookies; empty without it."""
-    return request.cookies.get(_full_name(name), "")
+    """Return the value of one of the site's cookies, or "" if it was not sent."""
+    return request.cookies.get(_full_cookie_name(name), "")
 
 
 def set_cookie(response: Answer, name: str, value: str, length: timedelta | None = None) -> None:
-    """Set a cookie that scripts cannot read; without a length, until the browser is closed."""
+    """Set an HttpOnly cookie that lasts for `length`, or by default until the browser is closed."""
     response.set_cookie(
-        _full_name(name),
+        _full_cookie_name(name),
         value,
         max_age=length,
         secure=site().https,
@@ -69,41 +72,42 @@ def set_cookie(response: Answer, name: str, value: str, length: timedelta | None
 
 
 def session_token() -> str:
-    """Return the token in the browser's cookie, or the one that it is getting; else empty."""
+    """Return the session token issued during this request, else the cookie's, else ""."""
     if "new_token" in g:
         return str(g.new_token)
-    # Sessions of earlier releases have no port in their name. Another site's token is just unknown.
-    return cookie(SESSION) or request.cookies.get(_name_on_any_port(SESSION), "")
+    # Earlier releases put no port in the cookie's name. If the fallback picks up the token of
+    # another site on this host, it simply matches no session.
+    return cookie(SESSION) or request.cookies.get(_prefixed_cookie_name(SESSION), "")
 
 
 def is_api() -> bool:
-    """Return whether a program is asking, and not a browser."""
+    """Return whether the request is for the API."""
     return request.path.startswith(API)
 
 
 def key_owner() -> KeyOwner | None:
-    """Return whose API key was sent, None without one. Raises: Unauthorized if it is not valid."""
+    """Return the API key's owner, or None if no key was sent. Raises: Unauthorized if invalid."""
     if "key_owner" not in g:
-        sent = request.authorization
+        credentials = request.authorization
         if "Authorization" not in request.headers:
             g.key_owner = None
-        elif sent is None or sent.type != "bearer" or not sent.token:
+        elif credentials is None or credentials.type != "bearer" or not credentials.token:
             raise unauthorized("Send the key as “Authorization: Bearer KEY”.")
         else:
-            g.key_owner = services().keys.owner(sent.token)
+            g.key_owner = services().keys.owner(credentials.token)
             if g.key_owner is None:
                 raise unauthorized("This API key is not valid. It may have been deleted.")
-    found: KeyOwner | None = g.key_owner
-    return found
+    owner: KeyOwner | None = g.key_owner
+    return owner
 
 
 def unauthorized(why: str) -> Unauthorized:
-    """Return the error for a program that has to send another key."""
+    """Return a 401 error that asks for a bearer token."""
     return Unauthorized(why, www_authenticate=WWWAuthenticate("bearer"))
 
 
 def require_requests() -> User:
-    """Return who is responsible for a program. Raises: Forbidden if its key may only read."""
+    """Return the API key's user. Raises: Unauthorized without a key, Forbidden if read-only."""
     owner = key_owner()
     if owner is None:
         raise unauthorized("This needs an API key. Create one on your account page.")
@@ -122,24 +126,24 @@ def current_session() -> Session | None:
         g.session = services().sessions.find(token) if token else None
         if g.session is not None:
             keep_private()
-    found: Session | None = g.session
-    return found
+    session: Session | None = g.session
+    return session
 
 
 def current_user() -> User | None:
-    """Return who is signed in."""
+    """Return the signed-in user or, in the API, the key's user; None for an anonymous visitor."""
     if is_api():
         owner = key_owner()
         return None if owner is None else owner.user
     if "user" not in g:
         session = current_session()
         g.user = session.user if session and session.is_signed_in else None
-    found: User | None = g.user
-    return found
+    user: User | None = g.user
+    return user
 
 
 def require_user() -> User:
-    """Return who is signed in. Raises: Forbidden if nobody is."""
+    """Return the current user. Raises: Forbidden for an anonymous visitor."""
     user = current_user()
     if user is None:
         raise Forbidden("sign in first")
@@ -149,20 +153,23 @@ def require_user() -> User:
 def may_browse() -> bool:
     """Return whether the visitor may see which domains were looked up here.
 
-    Everybody can open the page of a domain whose name they know.
+    This does not restrict opening the page of a domain whose name the visitor already knows.
     """
     return site().public or current_user() is not None
 
 
 def keep_private() -> None:
-    """Keep the answer out of every cache, because it is for one browser only."""
+    """Mark the response as not cacheable, because it is meant for this browser only."""
     g.is_private = True
 
 
 def sign_in(
     response: Answer, user: User, *, with_code: bool = False, method: str | None = None
 ) -> None:
-    """Begin a new session, and end the one that the browser had. `method` is for the audit log."""
+    """Replace the browser's session with a new one for `user`.
+
+    `with_code` means that the second factor was verified. `method` is for the audit log.
+    """
     _end_session()
     length = site().session_length
     token = services().sessions.begin(user.id, length, with_code=with_code, method=method)
@@ -171,10 +178,10 @@ def sign_in(
 
 
 def await_code(response: Answer, user: User) -> None:
-    """Begin a short session, which can do nothing but send the code of the second factor."""
+    """Begin a short session that only allows submitting the second-factor code."""
     _end_session()
-    token = services().sessions.begin(user.id, _TIME_FOR_CODE)
-    set_cookie(response, SESSION, token, _TIME_FOR_CODE)
+    token = services().sessions.begin(user.id, _CODE_ENTRY_TIMEOUT)
+    set_cookie(response, SESSION, token, _CODE_ENTRY_TIMEOUT)
     g.new_token = token
 
 
@@ -186,11 +193,11 @@ def sign_out(response: Answer) -> None:
 
 
 def install(app: Flask) -> None:
-    """Pass the user to templates, and say which answers may be stored in a cache."""
+    """Pass the user to templates, warn of an unconfigured proxy, and set caching headers."""
     app.context_processor(lambda: {"user": current_user()})
 
     @app.before_request
-    def note_unknown_proxy() -> None:
+    def warn_of_unknown_proxy() -> None:
         if "X-Forwarded-For" in request.headers and not site().proxy_hops:
             if not app.extensions.get(FORWARDED):
                 structlog.get_logger().warning("proxy.unknown", set="PPCFETCH_PROXY_HOPS=1")
@@ -198,10 +205,10 @@ def install(app: Flask) -> None:
             count(FORWARDED)
 
     @app.after_request
-    def limit_caches(response: Response) -> Response:
-        """Leave answers alone that say themselves how long they last, such as pictures."""
+    def set_cache_headers(response: Response) -> Response:
+        """Set Cache-Control, unless a public response, such as a picture, has its own."""
         if is_api():
-            _limit_api_caches(response)
+            _set_api_cache_headers(response)
             return response
         if g.get("is_private") or "Set-Cookie" in response.headers:
             response.headers["Cache-Control"] = "private, no-store"
@@ -209,33 +216,33 @@ def install(app: Flask) -> None:
             return response
         else:
             response.headers["Cache-Control"] = "public, max-age=0, must-revalidate"
-            if not response.is_streamed:  # a checksum would need all of it in memory
+            if not response.is_streamed:  # an ETag would need the whole body in memory
                 response.add_etag(weak=True)
                 response.make_conditional(request)
         response.vary.add("Cookie")
         return response
 
 
-def _limit_api_caches(response: Response) -> None:
-    """Let programs keep what they read, and ask whether it has changed."""
+def _set_api_cache_headers(response: Response) -> None:
+    """Let API clients cache successful reads, and revalidate them by ETag."""
     if request.method not in {"GET", "HEAD"} or response.status_code != HTTPStatus.OK:
         response.headers["Cache-Control"] = "no-store"
         return
-    readers = "private" if "Authorization" in request.headers else "public"
-    response.headers["Cache-Control"] = f"{readers}, no-cache"
+    scope = "private" if "Authorization" in request.headers else "public"
+    response.headers["Cache-Control"] = f"{scope}, no-cache"
     response.vary.add("Authorization")
     response.add_etag(weak=True)
     response.make_conditional(request)
 
 
-def _full_name(name: str) -> str:
-    """Browsers send a cookie to all ports of a host, so on an unusual one it has another name."""
+def _full_cookie_name(name: str) -> str:
+    """Include an unusual port in the name (`session-8001`): a host's ports share their cookies."""
     ports = (host.rpartition(":")[2] for host in (request.host, urlsplit(site().address).netloc))
     port = next(filter(str.isdecimal, ports), "")
-    return _name_on_any_port(name if port in _USUAL_PORTS else f"{name}-{port}")
+    return _prefixed_cookie_name(name if port in _USUAL_PORTS else f"{name}-{port}")
 
 
-def _name_on_any_port(name: str) -> str:
+def _prefixed_cookie_name(name: str) -> str:
     return cookie_name(name, https=site().https, under_prefix=bool(site().prefix))
 
 

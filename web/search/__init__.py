@@ -1,1 +1,1 @@
-"""Searching what is stored, and asking the archive by name. Start at `views`."""
+"""The search page: `views` searches stored data, and `name_search` Google's ad archive."""

@@ -1,4 +1,8 @@
-"""Asking the archive by name, as a section of the search page."""
+"""The section of the search page that finds advertisers and domains in Google's ad archive.
+
+A signed-in user submits a name, a worker requests the archive's suggestions for it, and the page
+polls until they arrive. The rest of the search page, in `views`, covers only stored data.
+"""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -33,44 +37,47 @@ class Row:
     """A suggested advertiser or domain."""
 
     target: str
+    """The advertiser's ID or the domain name."""
     name: str
     facts: str
+    """An advertiser's country, number of ads and short ID, as one line; empty for a domain."""
     stored_ads: int | None
-    """None if it has not been checked here."""
+    """The number of ads stored here; None if the target's ads have never been fetched."""
 
 
 @dataclass(frozen=True, slots=True)
 class Section:
-    """A person's search, ready to be shown."""
+    """A name search and its suggestions, prepared for the template."""
 
     search: NameSearch
     advertisers: tuple[Row, ...] = ()
     domains: tuple[Row, ...] = ()
     limit: int = LIMIT
+    """The maximum number of advertisers, and of domains, that a search can return."""
     in_sight: int = 15
-    """Rows of a list that are shown at first."""
+    """How many rows of each list are visible before the user expands it."""
 
     @property
     def version(self) -> str:
-        """Changes whenever a waiting page has something else to say."""
-        found = len(self.advertisers) + len(self.domains)
-        return str(crc32(f"{self.search.state} {self.search.reason} {found}".encode()))
+        """A checksum of the search's progress, so that polling can detect changes."""
+        row_count = len(self.advertisers) + len(self.domains)
+        return str(crc32(f"{self.search.state} {self.search.reason} {row_count}".encode()))
 
 
 def section_for(words: SearchWords) -> Section | None:
-    """Return the section for a signed-in person whose search could be a name."""
+    """Return the section, or None for an anonymous visitor or a query that cannot be a name."""
     if current_user() is None or words.filters or words.excluded:
         return None
     try:
-        return _section(words.name)
+        return _build_section(words.name)
     except InvalidName:
         return None
 
 
 @blueprint.get("/search/archive")
 def name_search() -> str | Response:
-    """Show the section on its own. A waiting page polls this."""
-    section = _section(request.args.get("q", ""))
+    """Show the section on its own. An htmx poll gets 204 if nothing has changed."""
+    section = _build_section(request.args.get("q", ""))
     if "HX-Request" in request.headers and request.args.get("version") == section.version:
         return make_response("", HTTPStatus.NO_CONTENT)
     return render_template("search/name_search.html", archive=section, searched=section.search.text)
@@ -78,45 +85,50 @@ def name_search() -> str | Response:
 
 @blueprint.post("/search/archive")
 def request_name_search() -> Response:
-    """Have the archive asked for a name, and show the answer when it comes."""
+    """Queue a name search, and redirect to the page that waits for its result."""
     text = checked_text(request.form.get("q", ""))
     g.back = url_for("pages.name_search", q=text)
     ask_by_name(text, require_user().id)
     return redirect(g.back, HTTPStatus.SEE_OTHER)
 
 
-def _section(typed: str) -> Section:
+def _build_section(query: str) -> Section:
+    """Load the search for `query`. Best matches come first, then advertisers with more ads."""
     read = services().catalogue.read
-    search = read(read_search, typed, require_user().id)
-    if (answer := search.answer) is None:
+    search = read(read_search, query, require_user().id)
+    if (result := search.answer) is None:
         return Section(search)
-    ids = [one.advertiser_id for one in answer.advertisers]
-    checked = read(read_checked, [*ids, *answer.domains])
+    ids = [advertiser.advertiser_id for advertiser in result.advertisers]
+    ad_counts = read(read_checked, [*ids, *result.domains])
     words = fold(search.text).split()
-    largest = sorted(
-        answer.advertisers, key=lambda one: (_lacking(words, one.name), -(one.ads_max or 0))
+    advertisers = sorted(
+        result.advertisers, key=lambda hit: (_missing_words(words, hit.name), -(hit.ads_max or 0))
     )
-    domains = sorted(answer.domains, key=lambda one: _lacking(words, DomainName(one).unicode))
+    domains = sorted(
+        result.domains, key=lambda name: _missing_words(words, DomainName(name).unicode)
+    )
     return Section(
         search,
-        tuple(_advertiser_row(one, checked) for one in largest),
-        tuple(Row(one, DomainName(one).unicode, "", checked.get(one)) for one in domains),
+        tuple(_advertiser_row(advertiser, ad_counts) for advertiser in advertisers),
+        tuple(Row(name, DomainName(name).unicode, "", ad_counts.get(name)) for name in domains),
         site().source.max_suggestions,
     )
 
 
-def _lacking(words: Sequence[str], name: str | None) -> int:
-    """Return how many of the words that were typed a suggestion lacks."""
+def _missing_words(words: Sequence[str], name: str | None) -> int:
+    """Count the query words that do not occur in a suggested name."""
     folded = fold(name or "")
     return sum(word not in folded for word in words)
 
 
-def _advertiser_row(one: SuggestedAdvertiser, checked: Mapping[str, int]) -> Row:
-    facts = [country(one.country)] if one.country else []
-    if one.ads_min is not None and one.ads_max is not None:
-        most = count_ads(one.ads_max)
-        is_exact = one.ads_min == one.ads_max
-        facts.append(most if is_exact else _("{} to {}").format(number(one.ads_min), most))
-    name = plain(one.name) or one.advertiser_id
-    facts.append(short_id(one.advertiser_id))
-    return Row(one.advertiser_id, name, " · ".join(facts), checked.get(one.advertiser_id))
+def _advertiser_row(advertiser: SuggestedAdvertiser, ad_counts: Mapping[str, int]) -> Row:
+    facts = [country(advertiser.country)] if advertiser.country else []
+    if advertiser.ads_min is not None and advertiser.ads_max is not None:
+        upper = count_ads(advertiser.ads_max)
+        is_exact = advertiser.ads_min == advertiser.ads_max
+        facts.append(upper if is_exact else _("{} to {}").format(number(advertiser.ads_min), upper))
+    name = plain(advertiser.name) or advertiser.advertiser_id
+    facts.append(short_id(advertiser.advertiser_id))
+    return Row(
+        advertiser.advertiser_id, name, " · ".join(facts), ad_counts.get(advertiser.advertiser_id)
+    )

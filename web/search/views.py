@@ -1,4 +1,9 @@
-"""Searching domains, advertisers and the words of ads, and suggestions while somebody types."""
+"""The search page and the search box's autocompletion.
+
+Both search the stored domains, advertisers and ad texts. A query that is a domain name, or an ID or
+URL from Google's ad archive, normally redirects straight to the matching page. Visitors who may not
+see what others have looked up (`may_browse`) can only open a domain by its name.
+"""
 
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
@@ -42,69 +47,71 @@ from web.search.name_search import section_for
 
 MAX_TYPED = 200
 WINDOW = 300
-"""The most recently shown ads that are looked at."""
+"""A search considers at most this many matching ads, the most recently shown first."""
 CARDS, MORE_CARDS = 12, 60
 OPTIONS = 10
-"""Values of a filter that are listed."""
+"""The maximum number of values listed for each filter."""
 SUGGESTIONS_KEPT = "public, max-age=60"
 
 
 @blueprint.get("/search")
 def search() -> str | Answer:
-    """Open the page that was meant, or show everything that has these words."""
-    typed = request.args.get("q", "")
-    reference = ArchiveReference.parse(typed[: MAX_TYPED * 4])
+    """Redirect to the domain, advertiser or ad that the query names, or show search results."""
+    query = request.args.get("q", "")
+    reference = ArchiveReference.parse(query[: MAX_TYPED * 4])
     if not may_browse():
-        return _open_domain((reference and reference.domain) or typed)
+        return _open_domain((reference and reference.domain) or query)
     catalogue = services().catalogue
-    words = SearchWords.parse(plain(typed, MAX_TYPED))
-    is_offer = signs_in(typed[:MAX_TYPED]) and "/" not in typed
-    if is_offer or words.filters or words.excluded or (words.notes and "/" not in typed):
-        return _page(_look_up(typed), check=None, why="")
+    words = SearchWords.parse(plain(query, MAX_TYPED))
+    # A % or currency symbol, or search syntax, means a text search. A slash suggests a URL.
+    has_price_symbol = signs_in(query[:MAX_TYPED]) and "/" not in query
+    if has_price_symbol or words.filters or words.excluded or (words.notes and "/" not in query):
+        return _render_results(_run_search(query), check=None, why="")
     if reference is not None:
-        return _of_archive(reference, plain(typed, MAX_TYPED))
+        return _open_reference(reference, plain(query, MAX_TYPED))
     domain, why = None, ""
     try:
-        domain = _parse_typed(typed)
-    except InvalidDomain as invalid:
-        is_word = typed.strip().isalpha() and len(typed) <= MAX_TYPED
-        why = "" if is_word else _why_no_domain(typed, invalid)
+        domain = _parse_query_target(query)
+    except InvalidDomain as error:
+        is_word = query.strip().isalpha() and len(query) <= MAX_TYPED
+        why = "" if is_word else _domain_error(query, error)
+    # Open the domain, unless it seems to be a typo of a stored domain, or an advertiser's name.
     if domain and not (
         catalogue.read(meant_instead, domain)
-        or catalogue.read(is_advertiser_name, plain(typed, MAX_TYPED), domain)
+        or catalogue.read(is_advertiser_name, plain(query, MAX_TYPED), domain)
     ):
-        return _redirect_to_domain(domain, typed)
-    results = _look_up(typed)
-    return _page(results, check=domain or _company(results), why=why)
+        return _redirect_to_domain(domain, query)
+    results = _run_search(query)
+    return _render_results(results, check=domain or _guess_domain(results), why=why)
 
 
-def _redirect_to_domain(domain: DomainName, typed: str) -> Answer:
+def _redirect_to_domain(domain: DomainName, query: str) -> Answer:
     response = redirect(url_for("domains.show", domain=domain.name), HTTPStatus.SEE_OTHER)
-    return with_subdomain_note(response, typed, domain)
+    return with_subdomain_note(response, query, domain)
 
 
-def _parse_typed(typed: str) -> DomainName:
-    """Return the target of a search. Only a link may have an ending that we do not know.
+def _parse_query_target(query: str) -> DomainName:
+    """Parse the query as a domain or advertiser ID. Only a URL may have an unknown TLD.
 
     Raises: InvalidDomain, also for a name with a dot such as Dr.Fern.
     """
-    target = parse_target(typed)
-    if target.advertiser_id or target.has_real_ending or "//" in typed:
+    target = parse_target(query)
+    if target.advertiser_id or target.has_real_ending or "//" in query:
         return target
-    ending = target.unicode.rpartition(".")[2]
-    raise InvalidDomain(_("“.{}” is not a known ending of domains.").format(ending))
+    tld = target.unicode.rpartition(".")[2]
+    raise InvalidDomain(_("“.{}” is not a known ending of domains.").format(tld))
 
 
-def _why_no_domain(typed: str, invalid: InvalidDomain) -> str:
-    """Return what is wrong with a domain. Several words are a name, and nothing is wrong."""
-    return "" if len(typed.split()) > 1 else str(invalid)
+def _domain_error(query: str, error: InvalidDomain) -> str:
+    """Return why the query is not a domain, or "" for several words, which are taken as a name."""
+    return "" if len(query.split()) > 1 else str(error)
 
 
-def _look_up(typed: str) -> Results:
+def _run_search(query: str) -> Results:
     user = current_user()
-    viewer = user.id if user else None
-    results = services().catalogue.read(search_for, viewer, plain(typed, MAX_TYPED), WINDOW)
-    if len(typed.strip()) <= MAX_TYPED:
+    user_id = user.id if user else None
+    results = services().catalogue.read(search_for, user_id, plain(query, MAX_TYPED), WINDOW)
+    if len(query.strip()) <= MAX_TYPED:
         return results
     note = _("Only the first {} characters were used.").format(MAX_TYPED)
     return replace(results, notes=[note, *results.notes])
@@ -112,73 +119,78 @@ def _look_up(typed: str) -> Results:
 
 @blueprint.get("/suggest")
 def suggestions() -> Response:
-    """Return the few most likely results, with their addresses."""
+    """Return the autocomplete options for a partial query, with their URLs, as JSON."""
     options: list[Mapping[str, str]] = []
     if may_browse():
-        found = services().catalogue.read(suggest, plain(request.args.get("q"), MAX_TYPED))
-        options += map(_domain_option, found.domains)
-        options += map(_advertiser_option, found.advertisers)
-        options += map(_ad_option, found.ads)
+        completions = services().catalogue.read(suggest, plain(request.args.get("q"), MAX_TYPED))
+        options += map(_domain_option, completions.domains)
+        options += map(_advertiser_option, completions.advertisers)
+        options += map(_ad_option, completions.ads)
     response = jsonify(options)
     if site().public:
         response.headers["Cache-Control"] = SUGGESTIONS_KEPT
     return response
 
 
-def _open_domain(typed: str) -> str | Answer:
-    """Open the domain that a stranger has typed, who may not search what others looked up."""
+def _open_domain(query: str) -> str | Answer:
+    """Redirect to the queried domain or show an error, for a visitor who may not search."""
     try:
-        domain = _parse_typed(typed)
-    except InvalidDomain as invalid:
-        results = Results(SearchWords.parse(plain(typed, MAX_TYPED)))
-        return _page(results, check=None, why=_why_no_domain(typed, invalid))
-    return _redirect_to_domain(domain, typed)
+        domain = _parse_query_target(query)
+    except InvalidDomain as error:
+        results = Results(SearchWords.parse(plain(query, MAX_TYPED)))
+        return _render_results(results, check=None, why=_domain_error(query, error))
+    return _redirect_to_domain(domain, query)
 
 
-def _of_archive(reference: ArchiveReference, typed: str) -> str | Answer:
-    """Open our page of something that the archive has, or lead to the archive's own."""
-    found = services().catalogue.read(resolve, reference)
-    if found and found.creative_id:
-        page = url_for("pages.ad", advertiser_id=found.advertiser_id, creative_id=found.creative_id)
-    elif found and found.advertiser_id:
-        page = url_for("pages.advertiser", advertiser_id=found.advertiser_id)
-    elif found:
-        page = url_for("pages.search", q=found.domain)
+def _open_reference(reference: ArchiveReference, query: str) -> str | Answer:
+    """Redirect to our page for an ID or URL from the archive, or report that the ID is unknown."""
+    match = services().catalogue.read(resolve, reference)
+    if match and match.creative_id:
+        url = url_for("pages.ad", advertiser_id=match.advertiser_id, creative_id=match.creative_id)
+    elif match and match.advertiser_id:
+        url = url_for("pages.advertiser", advertiser_id=match.advertiser_id)
+    elif match:
+        url = url_for("pages.search", q=match.domain)
     elif reference.advertiser_id:
-        page = url_for("pages.advertiser", advertiser_id=reference.advertiser_id)
+        url = url_for("pages.advertiser", advertiser_id=reference.advertiser_id)
     else:
-        return render_template("search/unknown_id.html", searched=typed)
-    return redirect(page, HTTPStatus.SEE_OTHER)
+        return render_template("search/unknown_id.html", searched=query)
+    return redirect(url, HTTPStatus.SEE_OTHER)
 
 
-def _company(results: Results) -> DomainName | None:
-    """Return the domain of an e-mail address, or that a company with this name probably has.
+def _guess_domain(results: Results) -> DomainName | None:
+    """Guess a domain to offer: `oak.com` for "oak", or `oak.example` for "ann@oak.example".
 
-    There is none if it is listed.
+    Return None if there is no good guess, or if that domain is already among the results.
     """
     search = results.search
-    _person, at, name = search.name.rpartition("@")
-    if search.written() != search.name or (not at and "." in name):
-        return None  # it has filters, quotes or words to leave out, or an ending of its own
+    _local_part, at_sign, name = search.name.rpartition("@")
+    if search.written() != search.name or (not at_sign and "." in name):
+        return None  # the query has filters, quotes or excluded words, or already has a TLD
     try:
-        domain = DomainName.parse(name if at else f"{name}.com")
+        domain = DomainName.parse(name if at_sign else f"{name}.com")
     except InvalidDomain:
         return None
     return None if any(hit.domain == domain for hit in results.domains) else domain
 
 
-def _page(results: Results, *, check: DomainName | None, why: str) -> str:
-    found = results.ads
-    cards = fold_ads(found.ads)
-    ids = {hit.advertiser_id for hit in results.advertisers}
-    ids.update(stored.ad.advertiser_id for stored in found.ads)
-    twins = services().catalogue.read(read_twins, ids)
+def _render_results(results: Results, *, check: DomainName | None, why: str) -> str:
+    """Render the search page.
+
+    `check` is a domain whose ads the page offers to fetch. `why` explains why the query is not a
+    valid domain, or is empty.
+    """
+    hits = results.ads
+    cards = fold_ads(hits.ads)
+    advertiser_ids = {hit.advertiser_id for hit in results.advertisers}
+    advertiser_ids.update(stored.ad.advertiser_id for stored in hits.ads)
+    namesakes = services().catalogue.read(read_twins, advertiser_ids)
     limit = MORE_CARDS if "more" in request.args else CARDS
 
-    def mark_words(text: str | None, longest: int = MAX_TYPED) -> Markup:
+    def highlight_text(text: str | None, longest: int = MAX_TYPED) -> Markup:
         return marked(results.search.find_in(ad_text(text, longest)))
 
-    def mark_parts(name: str | None) -> Markup:
+    def highlight_name(name: str | None) -> Markup:
         return marked(find_parts(plain(name), results.search.name))
 
     return render_template(
@@ -188,64 +200,68 @@ def _page(results: Results, *, check: DomainName | None, why: str) -> str:
         archive=section_for(results.search),
         check=check,
         why=why,
-        heading=_heading(found),
-        facets=_facets(found, results.search, twins),
-        twins=twins,
-        filters=_filters(results.search),
+        heading=_heading(hits),
+        facets=_facets(hits, results.search, namesakes),
+        twins=namesakes,
+        filters=_active_filters(results.search),
         cards=cards[:limit],
         card_count=len(cards),
         more=url_for("pages.search", q=results.search.written(), more=1, _anchor="ads"),
-        is_cut=found.is_cut,
-        saying=sum(says(stored, results.search) for stored in found.ads),
-        only_saying=_address(results.search.filtered([*results.search.filters, IN_TEXT])),
-        mark_parts=mark_parts,
-        ad_text=mark_words,  # the cards show their words with it
+        is_cut=hits.is_cut,
+        saying=sum(says(stored, results.search) for stored in hits.ads),
+        only_saying=_search_url(results.search.filtered([*results.search.filters, IN_TEXT])),
+        mark_parts=highlight_name,
+        ad_text=highlight_text,  # used by the ad cards to format their text
     )
 
 
-def _heading(found: AdHits) -> str:
-    if found.is_cut:
-        return _("At least {}").format(count_ads(found.count))
-    return count_ads(found.count)
+def _heading(hits: AdHits) -> str:
+    if hits.is_cut:
+        return _("At least {}").format(count_ads(hits.count))
+    return count_ads(hits.count)
 
 
-def _facets(found: AdHits, search: SearchWords, twins: Mapping[str, str]) -> Sequence[Group]:
-    """Return the filters by which the ads differ, with the number of ads that each would leave."""
-    domains = Counter(stored.domain for stored in found.ads if not stored.domain.advertiser_id)
-    advertisers = Counter(stored.ad.advertiser_id for stored in found.ads)
-    names = {stored.ad.advertiser_id: plain(stored.ad.advertiser_name) for stored in found.ads}
-    names |= {key: id_first(names[key], key) for key in twins if key in names}
-    countries = Counter(one for stored in found.ads for one in stored.content.countries or ())
+def _facets(hits: AdHits, search: SearchWords, namesakes: Mapping[str, str]) -> Sequence[Group]:
+    """Return the filters (domain, advertiser, country) that have several values among the ads.
+
+    `namesakes` holds the advertisers that share a name with another, so their labels include IDs.
+    """
+    domains = Counter(stored.domain for stored in hits.ads if not stored.domain.advertiser_id)
+    advertisers = Counter(stored.ad.advertiser_id for stored in hits.ads)
+    names = {stored.ad.advertiser_id: plain(stored.ad.advertiser_name) for stored in hits.ads}
+    names |= {key: id_first(names[key], key) for key in namesakes if key in names}
+    countries = Counter(code for stored in hits.ads for code in stored.content.countries or ())
     groups = (
-        ("domain", _("Domain"), {one.name: (one.unicode, n) for one, n in domains.items()}),
+        ("domain", _("Domain"), {host.name: (host.unicode, n) for host, n in domains.items()}),
         ("advertiser", _("Advertiser"), {i: (names[i] or i, n) for i, n in advertisers.items()}),
-        ("country", _("Country"), {one: (one, n) for one, n in countries.items()}),
+        ("country", _("Country"), {code: (code, n) for code, n in countries.items()}),
     )
     return [
-        Group(title, list(_options(search, name, values)))
+        Group(title, list(_facet_options(search, name, values)))
         for name, title, values in groups
         if len(values) > 1
     ]
 
 
-def _options(
+def _facet_options(
     search: SearchWords, name: str, values: Mapping[str, tuple[str, int]]
 ) -> Iterator[Option]:
-    largest = sorted(values.items(), key=lambda one: (-one[1][1], one[0]))[:OPTIONS]
-    for value, (words, count) in largest:
-        yield Option(words, _address(search, **{name: value}), count)
+    """Yield links for a filter's commonest values. `values` maps each to (label, ad count)."""
+    commonest = sorted(values.items(), key=lambda item: (-item[1][1], item[0]))[:OPTIONS]
+    for value, (label, count) in commonest:
+        yield Option(label, _search_url(search, **{name: value}), count)
 
 
-def _filters(search: SearchWords) -> Sequence[Option]:
-    """Return the chosen filters. Their links remove them."""
+def _active_filters(search: SearchWords) -> Sequence[Option]:
+    """Return the query's filters, each with a link that removes it."""
     return [
-        Option(str(one), _address(search.filtered(others)), None, is_on=True)
-        for one in search.filters
-        for others in [[other for other in search.filters if other != one]]
+        Option(str(active), _search_url(search.filtered(others)), None, is_on=True)
+        for active in search.filters
+        for others in [[other for other in search.filters if other != active]]
     ]
 
 
-def _address(search: SearchWords, **filters: str | None) -> str:
+def _search_url(search: SearchWords, **filters: str | None) -> str:
     return url_for("pages.search", q=search.written(**filters), _anchor="ads")
 
 
