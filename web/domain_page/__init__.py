@@ -1,5 +1,5 @@
-"""The domain page: how fresh it is, its figures, its ads, and the form that requests a fetch.
+"""The domain page: a domain's ads and figures, how fresh they are, and the button to update them.
 
-An open page is morphed, and the server keeps its order, so one template serves both the first view
-and updates.
+Start at `views` and `render`. An open page polls for changes, which htmx merges into its DOM. The
+server keeps visible rows in their order, so one template serves both the first view and updates.
 """

@@ -1,4 +1,8 @@
-"""The words of the bar while a check is active: why it waits, or how far it has come."""
+"""Build the status bar of a domain page during a check: why it waits, or how far it has come.
+
+A check (`Fetch`) downloads a domain's ads from Google's ad archive, page by page. A provider such
+as SerpApi bills each request as a "search". `freshness` calls this module and adds the button.
+"""
 
 from datetime import timedelta
 
@@ -24,39 +28,43 @@ from web.rendering.costs import (
 )
 from web.rendering.formatting import plain
 
-_OWN_CAUSES = frozenset({*PAYER_LIMITS, WaitReason.DISK_FULL})
-"""Reasons for which a job would wait even if the archive answered."""
+_LOCAL_WAIT_REASONS = frozenset({*PAYER_LIMITS, WaitReason.DISK_FULL})
+"""These reasons would make a job wait even if the archive were reachable."""
 
 
 def active_bar(page: DomainPage, fetch: Fetch, user: User | None, rest: Rest | None) -> Bar:
-    """Return the bar of an active fetch, without its button."""
-    return _waiting(page, fetch, user) or _running(page, fetch, rest)
+    """Return the bar of an active check, without its button.
+
+    `rest` is the check's remaining cost, or None if requests are free.
+    """
+    return _waiting_bar(page, fetch, user) or _running_bar(page, fetch, rest)
 
 
-def _waiting(page: DomainPage, fetch: Fetch, user: User | None) -> Bar | None:
-    """Return the bar of a fetch that is not read at the moment."""
+def _waiting_bar(page: DomainPage, fetch: Fetch, user: User | None) -> Bar | None:
+    """Return the bar of a paused, postponed or queued check; None to show its progress."""
     waiting = page.waiting
-    so_far = _so_far(page, fetch) if fetch.found else ""
+    so_far = _describe_ads_so_far(page, fetch) if fetch.found else ""
     if waiting.pause is not None:
-        why = _paused(waiting.pause, is_operator=user is not None and user.operator)
+        why = _describe_pause(waiting.pause, is_operator=user is not None and user.operator)
         return Bar(State.PAUSED, _("Checks are paused."), joined(why, so_far), needs_care=True)
-    has_other_cause = waiting.workers == 0 or waiting.reason in _OWN_CAUSES
+    has_other_cause = waiting.workers == 0 or waiting.reason in _LOCAL_WAIT_REASONS
     if waiting.pace.continues_at or (waiting.pace.outage and not has_other_cause):
         detail = joined(waiting.pace.sentence, _("You may close this page."), so_far)
         return Bar(State.RESTING, _("Waiting for the archive."), detail, needs_care=True)
     if waiting.resumes_at is not None and waiting.resumes_at > page.now:
-        return _resting(waiting, waiting.resumes_at - page.now, so_far)
-    is_in_line = waiting.forecast and waiting.workers and not waiting.is_blocked
-    if waiting.ahead is not None and not is_in_line:
-        place = _("Number {} in the queue.").format(number(waiting.ahead + 1))
-        headline = place if waiting.ahead else _("Next in the queue.")
+        return _postponed_bar(waiting, waiting.resumes_at - page.now, so_far)
+    # If only the rate limit delays the check, its forecast is more useful than a queue position.
+    awaits_rate_limit = waiting.forecast and waiting.workers and not waiting.is_blocked
+    if waiting.ahead is not None and not awaits_rate_limit:
+        position = _("Number {} in the queue.").format(number(waiting.ahead + 1))
+        headline = position if waiting.ahead else _("Next in the queue.")
         return Bar(State.QUEUED, headline, joined(wait_of(waiting, page.now), so_far))
     return None
 
 
-def _resting(waiting: Waiting, rest: timedelta, so_far: str) -> Bar:
-    """Return the bar of a fetch whose job is not due yet."""
-    retry = _("Trying again in {}.").format(duration(rest))
+def _postponed_bar(waiting: Waiting, delay: timedelta, so_far: str) -> Bar:
+    """Return the bar of a check that will be retried after `delay`."""
+    retry = _("Trying again in {}.").format(duration(delay))
     match waiting.reason:
         case WaitReason.SHARE:
             headline, why = _("Waiting for its share of the plan."), [PAYER_LIMITS[waiting.reason]]
@@ -74,8 +82,8 @@ def _resting(waiting: Waiting, rest: timedelta, so_far: str) -> Bar:
     return Bar(State.RESTING, headline, joined(*why, so_far), needs_care=True)
 
 
-def _paused(pause: Pause, *, is_operator: bool) -> str:
-    """Return why a pool is paused. By whom is only for operators."""
+def _describe_pause(pause: Pause, *, is_operator: bool) -> str:
+    """Explain why checks are paused. Only operators see who paused them."""
     reason = plain(pause.reason).rstrip(".")
     parts = [_("Reason: {}.").format(reason)] if reason else []
     if is_operator:
@@ -85,30 +93,31 @@ def _paused(pause: Pause, *, is_operator: bool) -> str:
     return " ".join([*parts, _("This check continues afterwards.")])
 
 
-def _running(page: DomainPage, fetch: Fetch, rest: Rest | None) -> Bar:
+def _running_bar(page: DomainPage, fetch: Fetch, cost: Rest | None) -> Bar:
+    """Return the progress bar, with the expected end or the limit that will stop the check."""
     if fetch.pages == 0:
-        return _starting(page)
-    least, most = pages_of(fetch)
-    current, pace, forecast = fetch.pages + 1, page.waiting.pace, page.waiting.forecast
-    left = _expected(forecast) if forecast else left_of(fetch, page.now, pace)
-    if rest:
-        own = min(rest.price.estimate, rest.searches_left)
-        if own < rest.price.estimate:
-            stop = _("It may use another {}, and then stops and offers the rest.")
-            left = stop.format(count_searches(own))
-        needed = forecast.requests if forecast and forecast.knows_size else own
-        left = describe_shortfall(pace.quota, needed) or left
-        left = f"{describe_hourly_limit(pace.quota)} {left}".strip() if forecast else left
+        return _starting_bar(page)
+    min_pages, max_pages = pages_of(fetch)
+    current_page, pace, forecast = fetch.pages + 1, page.waiting.pace, page.waiting.forecast
+    outlook = _describe_forecast(forecast) if forecast else left_of(fetch, page.now, pace)
+    if cost:
+        searches = min(cost.price.estimate, cost.searches_left)
+        if searches < cost.price.estimate:
+            template = _("It may use another {}, and then stops and offers the rest.")
+            outlook = template.format(count_searches(searches))
+        needed = forecast.requests if forecast and forecast.knows_size else searches
+        outlook = describe_shortfall(pace.quota, needed) or outlook
+        outlook = f"{describe_hourly_limit(pace.quota)} {outlook}".strip() if forecast else outlook
     return Bar(
         state=State.RUNNING,
-        headline=_size_of(page, fetch),
-        detail=joined(_so_far(page, fetch), left, pace.sentence),
-        progress=(fetch.pages, max(least, current)) if most else None,
+        headline=_running_headline(page, fetch),
+        detail=joined(_describe_ads_so_far(page, fetch), outlook, pace.sentence),
+        progress=(fetch.pages, max(min_pages, current_page)) if max_pages else None,
     )
 
 
-def _starting(page: DomainPage) -> Bar:
-    """Return the bar of a check without a page, whose length nobody knows yet."""
+def _starting_bar(page: DomainPage) -> Bar:
+    """Return the bar of a check that has not received its first page, so its size is unknown."""
     forecast = page.waiting.forecast
     if forecast is None or forecast.next <= PROMPT:
         detail = _("The first ads appear in a moment.")
@@ -123,8 +132,8 @@ def _starting(page: DomainPage) -> Bar:
     )
 
 
-def _expected(forecast: Forecast) -> str:
-    """Return when a check ends, or at least when it goes on."""
+def _describe_forecast(forecast: Forecast) -> str:
+    """Say when the check will end or, failing that, when its next page is due."""
     if forecast.knows_size:
         return _("Done in about {}.").format(roughly(forecast.end))
     if forecast.ahead:
@@ -132,14 +141,14 @@ def _expected(forecast: Forecast) -> str:
     return ""
 
 
-def _so_far(page: DomainPage, fetch: Fetch) -> str:
+def _describe_ads_so_far(page: DomainPage, fetch: Fetch) -> str:
     if page.complete:
         return plural(fetch.new, "{} new ad so far.", "{} new ads so far.")
     return _("{} so far, the most recently shown first.").format(count_ads(fetch.found))
 
 
-def _size_of(page: DomainPage, fetch: Fetch) -> str:
-    """Return what kind of check runs, with the archive's total unless it has found more."""
+def _running_headline(page: DomainPage, fetch: Fetch) -> str:
+    """Say whether this is a first check, and give the archive's total unless it is exceeded."""
     if page.complete:
         return _("Checking again.")
     if fetch.total is None or fetch.found > fetch.total.upper:

@@ -1,4 +1,8 @@
-"""What a domain's freshness bar consists of: a state, two sentences and one button."""
+"""Data types for the freshness bar, the status line at the top of a domain page.
+
+The bar has a headline, details and a button. It describes the latest check (`Fetch`), which is one
+download of the domain's ads from Google's ad archive. `freshness` builds the bar.
+"""
 
 from dataclasses import dataclass
 from enum import StrEnum
@@ -13,7 +17,7 @@ NOTHING = Markup()
 
 
 class State(StrEnum):
-    """What the bar is about. Scripts and styles read the values."""
+    """The situation that the bar describes. JavaScript and CSS depend on the values."""
 
     UNKNOWN = "unknown"
     QUEUED = "queued"
@@ -23,7 +27,7 @@ class State(StrEnum):
     STARTING = "starting"
     RUNNING = "running"
     ASKING = "asking"
-    """The check has ended at its ceiling, and offers to read the rest."""
+    """The check stopped at its spending limit, and the user may agree to read the remaining ads."""
     STOPPED = "stopped"
     PARTIAL = "partial"
     FAILED = "failed"
@@ -32,6 +36,7 @@ class State(StrEnum):
     SHRUNK = "shrunk"
     """Almost none of the known ads were found."""
     NONE = "none"
+    """The archive lists no ads."""
     POLITICAL = "political"
     NO_ADVERTISER = "no-advertiser"
 
@@ -43,14 +48,14 @@ class Action(StrEnum):
     CHECK = "check"
     SIGN_IN = "sign in"
     STOP = "stop"
-    """Withdraws the person's request."""
+    """Withdraws the user's request for the check."""
     END = "end"
-    """Ends a fetch that others requested."""
+    """Ends the check for everybody who requested it. Only operators may do this."""
 
 
 @dataclass(frozen=True, slots=True)
 class Bar:
-    """What the bar shows."""
+    """The contents of the freshness bar."""
 
     state: str
     """A value of `State`."""
@@ -59,21 +64,22 @@ class Bar:
     action: Action = Action.NOTHING
     label: str = ""
     needs_care: bool = False
+    """Whether the bar is styled as a warning."""
     submits: bool = False
-    """The page presses the button itself when it is opened."""
+    """Whether the button's form is submitted automatically when the page opens."""
     progress: tuple[int, int] | None = None
     """Pages read and pages expected."""
     is_live: bool = False
-    """Whether it will change soon."""
+    """Whether the bar will change soon, so that the page polls for updates."""
     fetch_id: int | None = None
     max_searches: int | None = None
-    """The ceiling that it shows, which pressing the button accepts."""
+    """The maximum cost, in billed requests, that the user accepts by pressing the button."""
     also_ends: bool = False
-    """Whether an operator gets the button of `Action.END` beside that of the action."""
+    """Whether to show a second button, for `Action.END`."""
 
     @property
     def has_main_button(self) -> bool:
-        """Whether its button is what the page needs most."""
+        """Whether the bar's button is the primary button of the page."""
         wants_check = {State.UNKNOWN, State.STALE, State.ASKING, State.FAILED, State.PARTIAL}
         return self.action is not Action.NOTHING and self.state in wants_check
 
@@ -85,9 +91,9 @@ class Bar:
 
 
 def describe_total(total: TotalRange | None, fetch: Fetch | None) -> str:
-    """Return the archive's own range, such as 200–300, or why there is none.
+    """Format the archive's estimate of a domain's ads, such as "200–300", or say why it is missing.
 
-    `fetch` is the latest one that could have read it.
+    `fetch` is the latest check that could have received the estimate.
     """
     if total is None and (fetch is None or fetch.pages == 0):
         return _("not asked yet")
@@ -99,5 +105,5 @@ def describe_total(total: TotalRange | None, fetch: Fetch | None) -> str:
 
 
 def joined(*parts: str | Markup) -> Markup:
-    """Return the sentences that are not empty as the detail of a bar."""
+    """Join the non-empty sentences with spaces, escaping any that are plain text."""
     return Markup(" ").join(part for part in parts if part)

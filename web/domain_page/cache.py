@@ -1,10 +1,10 @@
-"""What a process remembers of domain pages.
+"""In-process caches for the data and HTML of domain pages.
 
-Nothing is trusted for a time. Each request reads the domain's state from the database, and an entry
-is used only if it was made from the same state.
+Entries have a version instead of a TTL. Every request reads the domain's state (a small summary
+without the ads) from the database, and uses an entry only if it was built from the same state.
+Database triggers record changes in `revisions`, so no writer can forget to invalidate the cache.
 
-Triggers record changes in `revisions`, so no writer can forget to. Finished HTML is shared only
-among visitors without a session.
+The HTML of a whole page is shared only among anonymous visitors.
 """
 
 import threading
@@ -22,31 +22,32 @@ from ppcfetch.days import archive_day
 from web.domain_page.wordings import Cards, Wordings
 
 MOST_ADS = 15_000
-"""In the data of all remembered pages together; an ad takes about two kilobytes."""
+"""The capacity of the page data cache, in ads. An ad takes about two kilobytes."""
 MOST_BYTES = 8 * 2**20
-"""Of finished HTML."""
+"""The capacity of the HTML cache."""
 _MAX_CHECKS = 2_000
-"""In the versions of all remembered outcomes together."""
+"""The capacity of the cache of check results, counted in the checks that form their versions."""
 _IDS_PER_AD = 25
-"""As many bare IDs take the room of one ad."""
+"""This many ad IDs take as much memory as one fully loaded ad."""
 _IDS_PER_OUTLINE = 12
-_SMALLEST = 20
-"""What a page without ads weighs."""
+_BASE_WEIGHT = 20
+"""The weight of a page without ads."""
 
 T = TypeVar("T")
 
 
 class VersionedCache(Generic[T]):
-    """One version of each value, up to a total weight. The least recently used goes first."""
+    """A thread-safe LRU cache that holds one version per key and limits the total weight."""
 
     def __init__(self, capacity: int) -> None:
         self._capacity = capacity
         self._weight = 0
+        # Each entry is (version, value, weight).
         self._entries: OrderedDict[Hashable, tuple[object, T, int]] = OrderedDict()
         self._lock = threading.Lock()
 
     def get(self, key: Hashable, version: object) -> T | None:
-        """Return the value if it has this version."""
+        """Return the cached value, or None if it is missing or has another version."""
         with self._lock:
             entry = self._entries.get(key)
             if entry is None or entry[0] != version:
@@ -55,7 +56,7 @@ class VersionedCache(Generic[T]):
             return entry[1]
 
     def put(self, key: Hashable, version: object, value: T, weight: int) -> None:
-        """Remember a value in place of its other versions, unless it would take all the room."""
+        """Replace the key's entry. A value heavier than the whole capacity is not stored."""
         with self._lock:
             if key in self._entries:
                 self._weight -= self._entries.pop(key)[2]
@@ -67,7 +68,7 @@ class VersionedCache(Generic[T]):
 
 
 class PageCache:
-    """The data of pages, which is the same for everybody, and the HTML that strangers get."""
+    """The caches of one app: page data, which is the same for everybody, and rendered HTML."""
 
     def __init__(self, catalogue: Catalogue) -> None:
         self._catalogue = catalogue
@@ -79,7 +80,10 @@ class PageCache:
         self.inbox_rows = VersionedCache[str](MOST_BYTES // 2)
 
     def page(self, query: DomainQuery, state: DomainPage | None = None) -> DomainPage:
-        """Return the catalogue's outlined page. Pass the domain's state if it was just read."""
+        """Return the page data for a query. Pass the domain's `state` if it was just read.
+
+        Most ads are loaded only as outlines: just enough to count, group and sort them.
+        """
         state = state or self._catalogue.state(query.domain)
         if not state.ads:
             return state
@@ -88,6 +92,7 @@ class PageCache:
             page = self._catalogue.domain_page(query, outlined=True)
             self._pages.put(query, data_version(page), page, _weight(page))
             return page
+        # These fields can change while the version stays the same, so take them from `state`.
         previews = replace(state.previews, read=page.previews.read)
         return replace(
             page,
@@ -102,18 +107,19 @@ class PageCache:
 
 
 def page_cache() -> PageCache:
-    """Return the cache of this site."""
-    found: PageCache = current_app.extensions["ppcfetch.pages"]
-    return found
+    """Return the cache of the current Flask app."""
+    cache: PageCache = current_app.extensions["ppcfetch.pages"]
+    return cache
 
 
 def data_version(page: DomainPage) -> object:
-    """Return something that stays equal as long as all below the bar of a page does."""
+    """Return a value that changes whenever the data below the page's status bar changes."""
     return page.revision, page.fetches, page.complete, page.now.date(), archive_day(page.now)
 
 
 def _weight(page: DomainPage) -> int:
-    choice, outlines = page.choice, page.choice.outlines
-    parts = (page.payers, page.newest, choice.ads, choice.at_other_times)
-    ids = sum(len(one.ids) for one in outlines) + len(outlines) * _IDS_PER_OUTLINE
-    return _SMALLEST + sum(map(len, parts)) + ids // _IDS_PER_AD
+    """Estimate the memory that a page takes, in units of one ad."""
+    matches, outlines = page.choice, page.choice.outlines
+    collections = (page.payers, page.newest, matches.ads, matches.at_other_times)
+    id_count = sum(len(outline.ids) for outline in outlines) + len(outlines) * _IDS_PER_OUTLINE
+    return _BASE_WEIGHT + sum(map(len, collections)) + id_count // _IDS_PER_AD

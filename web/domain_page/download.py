@@ -1,4 +1,4 @@
-"""The ads of a domain as a file."""
+"""Stream a domain's ads as a CSV or JSON Lines file, for the `download` view."""
 
 from contextlib import ExitStack
 from itertools import chain
@@ -22,40 +22,40 @@ TYPES = {FileFormat.CSV: "text/csv", FileFormat.JSONL: "application/jsonl"}
 BYTE_ORDER_MARK = "\N{BYTE ORDER MARK}".encode()
 """Without it, Excel does not read a CSV file as UTF-8."""
 
-_free = BoundedSemaphore(2)
-"""Downloads at once in a process, so that slow ones leave threads for pages."""
+_download_slots = BoundedSemaphore(2)
+"""Limits concurrent downloads per process, so that slow clients leave threads for pages."""
 
 
 def download_ads(domain: DomainName, file_format: FileFormat) -> Response:
-    """Return the ads that the address chooses as a file. Raises: InvalidFilter, NotAllowedNow."""
-    chosen = selection_from(domain, {"shown": Shown.ALL, **request.args}, archive_today())
-    query, ads = chosen.query, None
-    if query.country or query.place:  # only known of the ads that were read
-        found = services().catalogue.domain_page(query, outlined=True).choice.outlines
-        ads = [creative for one in found for creative in one.ids]
-    listed = list_query(query, None)
+    """Stream the ads that match the URL's filters. Raises: InvalidFilter, NotAllowedNow."""
+    page_selection = selection_from(domain, {"shown": Shown.ALL, **request.args}, archive_today())
+    query, ad_ids = page_selection.query, None
+    if query.country or query.place:  # country and landing page are known only for some ads
+        outlines = services().catalogue.domain_page(query, outlined=True).choice.outlines
+        ad_ids = [ad_id for outline in outlines for ad_id in outline.ids]
+    ad_query = list_query(query, None)
     if cohort := Cohort.parse(request.args):
-        listed = cohort.narrow(listed)
+        ad_query = cohort.narrow(ad_query)
     selection = Selection(
         domain=domain,
         advertiser_id=query.advertiser_id,
         format=query.format,
-        bounds=listed.bounds,
-        ads=ads,
-        period=listed.period,
+        bounds=ad_query.bounds,
+        ads=ad_ids,
+        period=ad_query.period,
         platform=query.platform,
         site=site().address,
     )
-    which = "newest-ads" if services().catalogue.read(read_partly_read, [domain]) else "ads"
-    if not _free.acquire(blocking=False):
+    suffix = "newest-ads" if services().catalogue.read(read_partly_read, [domain]) else "ads"
+    if not _download_slots.acquire(blocking=False):
         raise NotAllowedNow(_("Other downloads are running. Please try again in a minute."))
     with ExitStack() as stack:
-        stack.callback(_free.release)
-        parts = services().catalogue.export(selection, file_format)
-        start = BYTE_ORDER_MARK if file_format is FileFormat.CSV else b""
-        # What fails before the first part gets a page that says so.
-        response = Response(chain([start + next(parts, b"")], parts), mimetype=TYPES[file_format])
+        stack.callback(_download_slots.release)
+        chunks = services().catalogue.export(selection, file_format)
+        bom = BYTE_ORDER_MARK if file_format is FileFormat.CSV else b""
+        # Read the first chunk now, so that an early failure still gets an error page.
+        response = Response(chain([bom + next(chunks, b"")], chunks), mimetype=TYPES[file_format])
         response.call_on_close(stack.pop_all().close)
-    name = f"{domain.name}-{which}.{file_format}"
-    response.headers["Content-Disposition"] = f"attachment; filename={name}"
+    filename = f"{domain.name}-{suffix}.{file_format}"
+    response.headers["Content-Disposition"] = f"attachment; filename={filename}"
     return response

@@ -1,4 +1,7 @@
-"""Estimate how long a check is and when it starts or ends, where no rate limit decides that."""
+"""Estimate the size, start and end of a check (`Fetch`), one download of a domain's ads.
+
+The domain page's status bar uses these estimates when the rate limiter has no forecast.
+"""
 
 from datetime import datetime, timedelta
 from math import ceil
@@ -10,20 +13,21 @@ from ppcfetch.words import _, duration
 
 ADS_PER_PAGE = 100
 STEPS = (24 * 3600, 3600, 60)
-"""Seconds. An estimate is rounded up to the largest of these that fits at least twice."""
+"""An estimate is rounded up to the largest of these steps (in seconds) that fits at least twice."""
 SMALLEST_STEP = 5
 MARGIN = 1.8
-"""How much longer than a typical run an estimate is."""
+"""A typical duration is multiplied by this safety factor."""
 SHARED_BY, SLOWEST_PAGE = 10, 60
-"""Among how many checks the rate may be shared, and the seconds a page may take otherwise."""
+"""A page is assumed to take at most 10 rate-limit intervals, or 60 seconds if that is longer."""
 PROMPT = timedelta(seconds=3)
-"""A free worker has taken a job by then."""
+"""An idle worker picks up a job within this time."""
 
 
 def pages_of(fetch: Fetch) -> tuple[int, int]:
-    """Return the fewest and the most pages that a fetch may read, or zeros if that is unknown.
+    """Return the minimum and maximum number of pages that a check will read; zeros if unknown.
 
-    A refresh reads only what was shown recently, so the archive's total says nothing about it.
+    A short check (`is_refresh`) reads only recently shown ads, so the archive's total does not
+    apply.
     """
     if fetch.total is None or fetch.is_refresh:
         return 0, 0
@@ -31,10 +35,10 @@ def pages_of(fetch: Fetch) -> tuple[int, int]:
 
 
 def wait_of(waiting: Waiting, now: datetime) -> str:
-    """Return when a queued fetch starts, as a sentence; empty if that is unknown.
+    """Return a sentence on when a queued check will start; empty if that is unknown.
 
-    Nobody knows at first whether a worker is free. An estimate that has passed already was too
-    short, so it is never shorter than the time that was waited.
+    In the first seconds it is not yet known whether a worker is idle. The estimate is never shorter
+    than the time already waited, since a shorter one has proved too optimistic.
     """
     if waiting.ahead is None or waiting.since is None:
         return ""
@@ -43,29 +47,29 @@ def wait_of(waiting: Waiting, now: datetime) -> str:
     if waiting.is_blocked:
         return _("Checks cannot start at the moment. This one will start as soon as possible.")
     waited = now - waiting.since
-    turns = waiting.ahead + (waited > PROMPT)
-    if not turns:
+    jobs_ahead = waiting.ahead + (waited > PROMPT)
+    if not jobs_ahead:
         return ""
     if waiting.typical is None:
         return _("All workers are busy.")
-    seconds = turns / waiting.workers * waiting.typical.total_seconds()
+    seconds = jobs_ahead / waiting.workers * waiting.typical.total_seconds()
     estimate = round_up(max(seconds * MARGIN, waited.total_seconds()))
     return _("All workers are busy. This check should start within {}.").format(estimate)
 
 
 def left_of(fetch: Fetch, now: datetime, pace: Pace | None = None) -> str:
-    """Return when a running fetch ends, as a sentence; empty if that is unknown."""
-    least, most = pages_of(fetch)
-    if not most or fetch.started_at is None or fetch.pages == 0:
+    """Return a sentence on when a running check will end; empty if that is unknown."""
+    min_pages, max_pages = pages_of(fetch)
+    if not max_pages or fetch.started_at is None or fetch.pages == 0:
         return ""
-    if fetch.pages >= most:
+    if fetch.pages >= max_pages:
         return _("Almost done.")
     per_page = (now - fetch.started_at).total_seconds() / fetch.pages
     if pace and pace.per_second:
-        # Neither the burst at its start nor a rest says how fast the other pages come.
-        each = 1 / pace.per_second
-        per_page = max(each, min(per_page, max(each * SHARED_BY, SLOWEST_PAGE)))
-    seconds = (most - fetch.pages) * per_page * (MARGIN if least == most else 1)
+        # Clamp the average: an initial burst or a cooldown does not predict the remaining pages.
+        interval = 1 / pace.per_second
+        per_page = max(interval, min(per_page, max(interval * SHARED_BY, SLOWEST_PAGE)))
+    seconds = (max_pages - fetch.pages) * per_page * (MARGIN if min_pages == max_pages else 1)
     return _("Done within {}.").format(round_up(seconds))
 
 

@@ -1,4 +1,9 @@
-"""The list of every single ad of a domain, which has no end for pages to reach."""
+"""Render `/domains/<domain>/ads`, the paginated list of all ads of a domain.
+
+The domain page groups equal ads and shows a limited number. This list shows each ad separately and
+uses page tokens, so it can reach them all. Besides the usual filters it accepts a cohort: the ads
+that started or ended on given days, such as those of one launch.
+"""
 
 from collections.abc import Iterator
 from dataclasses import replace
@@ -31,69 +36,72 @@ SORTS = {AdSort.LAST_SHOWN: _("Last shown"), AdSort.FIRST_SHOWN: _("Newest")}
 
 
 def render(domain: DomainName) -> str:
-    """Return a page of the list. Raises: InvalidFilter; other invalid arguments are ignored."""
-    given = selection_from(domain, request.args, archive_today()).query
+    """Render one page of the list. Raises: InvalidFilter; other invalid arguments are ignored."""
+    url_query = selection_from(domain, request.args, archive_today()).query
     shown = one_of(Shown, request.args.get("shown")) or Shown.ALL
-    asked = replace(given, shown=shown, country=None, place=None, on=None)
-    after = _token("after")
+    domain_query = replace(url_query, shown=shown, country=None, place=None, on=None)
+    after = _page_token("after")
     query = replace(
-        list_query(asked, one_of(AdSort, request.args.get("sort"))),
+        list_query(domain_query, one_of(AdSort, request.args.get("sort"))),
         after=after,
-        before=None if after else _token("before"),
+        before=None if after else _page_token("before"),
     )
     sort, cohort = query.sort, Cohort.parse(request.args)
     state = services().catalogue.state(domain)  # first, so that the last update is not missed
-    found = services().catalogue.ads(cohort.narrow(query) if cohort else query, ADS_ON_PAGE)
-    coverage = services().catalogue.coverage(asked)
+    ad_list = services().catalogue.ads(cohort.narrow(query) if cohort else query, ADS_ON_PAGE)
+    coverage = services().catalogue.coverage(domain_query)
     read = services().catalogue.read
     count = count_ads(read(count_cohort, cohort, query) if cohort else coverage.matching)
-    chosen = {
+    url_args = {
         "domain": domain.name,
         "shown": None if shown is Shown.ALL else shown,
         "format": query.format,
         "advertiser": query.advertiser_id,
-        **period_and_platform(asked),
+        **period_and_platform(domain_query),
         **(cohort.arguments if cohort else {"sort": sort}),
     }
-    form = reading_form(state, found.ads)
+    form = reading_form(state, ad_list.ads)
     is_live = form or state.backlog or state.previews.pool
     return render_template(
         "domain_page/every_ad.html",
         reading_form=form,
         backlog=describe(state.backlog) if state.backlog else None,
-        update=_address(chosen, after=query.after, before=query.before) if is_live else None,
+        update=_list_url(url_args, after=query.after, before=query.before) if is_live else None,
         every=interval_of(state, has_asked=form is not None),
         is_update="HX-Request" in request.headers,
         domain=domain.name,
         is_advertiser=bool(domain.advertiser_id),
-        twins=read(read_twins, {one.ad.advertiser_id for one in found.ads}),
+        twins=read(read_twins, {stored.ad.advertiser_id for stored in ad_list.ads}),
         title=state.title,
         searched=domain.unicode,
         count=_("At least {}").format(count) if coverage.is_cut and not query.platform else count,
         gaps=coverage.gaps,
         resumed=read(count_resumed, cohort, query) if cohort else 0,
-        ads=[SameAds((stored,)) for stored in found.ads],
-        filters=[Option(*one, None) for one in _filters(query, cohort or shown, found, chosen)],
+        ads=[SameAds((stored,)) for stored in ad_list.ads],
+        filters=[
+            Option(*link, None)
+            for link in _active_filters(query, cohort or shown, ad_list, url_args)
+        ],
         sorts=[
-            (words, _address(chosen, sort=one), one is sort)
-            for one, words in SORTS.items()
+            (label, _list_url(url_args, sort=order), order is sort)
+            for order, label in SORTS.items()
             if shown is Shown.ALL and not cohort
         ],
-        download=chosen,
-        newer=found.newer and _address(chosen, before=found.newer),
-        older=found.older and _address(chosen, after=found.older),
+        download=url_args,
+        newer=ad_list.newer and _list_url(url_args, before=ad_list.newer),
+        older=ad_list.older and _list_url(url_args, after=ad_list.older),
     )
 
 
 def order_of(shown: Shown, wanted: AdSort) -> AdSort:
-    """Return the order of a list. The ads of a period are side by side in only one."""
+    """Return the sort order: `wanted` for all ads, else the order that keeps `shown` contiguous."""
     if shown is Shown.ALL:
         return wanted
     return AdSort.natural(shown, Period())
 
 
 def list_query(asked: DomainQuery, sort: AdSort | None) -> AdQuery:
-    """Return what lists the ads that were asked for, if possible in the wanted order."""
+    """Convert the domain page's filters to a query for this list, sorted by `sort` if possible."""
     return AdQuery(
         domain=asked.domain,
         format=asked.format,
@@ -106,34 +114,34 @@ def list_query(asked: DomainQuery, sort: AdSort | None) -> AdQuery:
 
 
 def bounds_of(domain: DomainName, shown: Shown) -> Bounds:
-    """Return when the ads were shown that a domain's page counts as something."""
+    """Return the date bounds that the domain page uses for a category, such as "new" ads."""
     if shown is Shown.ALL:
         return Bounds()
     return services().catalogue.read(read_as_of_for, domain, shown).bounds(shown)
 
 
-def _token(name: str) -> str | None:
+def _page_token(name: str) -> str | None:
     return request.args.get(name, "")[:MAX_TOKEN_LENGTH] or None
 
 
-def _filters(
-    query: AdQuery, shown: Shown | Cohort, found: AdList, chosen: dict[str, str | None]
+def _active_filters(
+    query: AdQuery, shown: Shown | Cohort, ad_list: AdList, url_args: dict[str, str | None]
 ) -> Iterator[tuple[str, str]]:
-    """Yield what is chosen, each with the address of the list without it."""
+    """Yield the label of each active filter, and the URL of the list without that filter."""
     if isinstance(shown, Cohort):
-        yield str(shown), _address(chosen, started=None, ended=None)
+        yield str(shown), _list_url(url_args, started=None, ended=None)
     elif shown is not Shown.ALL:
-        yield SHOWN[shown], _address(chosen, shown=None)
+        yield SHOWN[shown], _list_url(url_args, shown=None)
     if query.period:
-        yield str(query.period), _address(chosen, **{"from": None, "to": None})
+        yield str(query.period), _list_url(url_args, **{"from": None, "to": None})
     if query.platform is not None:
-        yield PLATFORM_NAMES[query.platform], _address(chosen, platform=None)
+        yield PLATFORM_NAMES[query.platform], _list_url(url_args, platform=None)
     if query.format is not None:
-        yield FORMATS[query.format], _address(chosen, format=None)
+        yield FORMATS[query.format], _list_url(url_args, format=None)
     if query.advertiser_id is not None:
-        name = plain(found.ads[0].ad.advertiser_name) if found.ads else None
-        yield name or query.advertiser_id, _address(chosen, advertiser=None)
+        name = plain(ad_list.ads[0].ad.advertiser_name) if ad_list.ads else None
+        yield name or query.advertiser_id, _list_url(url_args, advertiser=None)
 
 
-def _address(chosen: dict[str, str | None], **changes: str | None) -> str:
-    return url_for("domains.list_ads", **(chosen | changes))  # type: ignore[arg-type]
+def _list_url(url_args: dict[str, str | None], **changes: str | None) -> str:
+    return url_for("domains.list_ads", **(url_args | changes))  # type: ignore[arg-type]

@@ -1,4 +1,9 @@
-"""The filters above the ads, each with the number of ads that it would give."""
+"""Build the filters and the heading above the ads on a domain page, for `render`.
+
+A facet is one filter, such as format or country; each of its options shows how many ads it would
+match. `page.choice` holds the matching ads and these counts. An ad's placements (countries and
+platforms) are unknown until they are looked up in Google's ad archive, so some counts are partial.
+"""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -18,8 +23,8 @@ from web.domain_page.figures import day_if_past, is_known
 from web.domain_page.selection import Selection
 
 MOST = 10
-"""Values of a facet that are listed."""
-_MOST_IN_SELECT = 50
+"""The default limit on the options listed for a facet."""
+_MAX_ADVERTISERS = 50
 _HOME_PAGE = _("Home page")
 SHOWN = {
     Shown.RUNNING: _("Running now"),
@@ -33,75 +38,77 @@ SHOWN = {
 
 @dataclass(frozen=True, slots=True)
 class Option:
-    """A value as a link. The link of a chosen one removes it."""
+    """A link that selects a filter value, or deselects it if `is_on`."""
 
     words: str
     address: str
     count: int | None
-    """None if nobody has counted."""
+    """The number of matching ads; None if they were not counted."""
     is_on: bool = False
     value: str = ""
-    """What a form sends for it."""
+    """The value that a form submits for this option."""
 
 
 @dataclass(frozen=True, slots=True)
 class Group:
-    """One facet."""
+    """A facet with its label and options."""
 
     name: str
     options: Sequence[Option]
     note: str = ""
     is_main: bool = False
-    """Whether a domain's page has it in sight."""
+    """Whether the facet is always visible."""
     facet: Facet | None = None
 
 
 def facets_of(
     page: DomainPage, selection: Selection, *, can_look_up: bool = True
 ) -> Sequence[Group]:
-    """Return the facets that are in sight, and the others in which there is something to choose.
+    """Return the main facets, and any other facet that offers a choice or is in use.
 
-    A reader who cannot have platforms looked up is offered only those with known ads.
+    Unless the visitor `can_look_up` platforms, only platforms with known ads are offered.
     """
-    names = {
-        one.advertiser_id: id_first(one.name, one.advertiser_id) if one.twin_name else one.label
-        for one in page.payers
+    advertiser_names = {
+        advertiser.advertiser_id: id_first(advertiser.name, advertiser.advertiser_id)
+        if advertiser.twin_name
+        else advertiser.label
+        for advertiser in page.payers
     }
-    times = dict(SHOWN)
-    if then := _day_of_count(page):
-        times[Shown.RUNNING] = _("Running on {}").format(day(then))
+    period_labels = dict(SHOWN)
+    if counted_on := _day_of_count(page):
+        period_labels[Shown.RUNNING] = _("Running on {}").format(day(counted_on))
 
-    def group(name: str, facet: Facet, words: Mapping[Any, str] | None, *, is_main: bool) -> Group:
-        options = _options(page, selection, facet, words)
+    def group(name: str, facet: Facet, labels: Mapping[Any, str] | None, *, is_main: bool) -> Group:
+        options = _options(page, selection, facet, labels)
         if facet is Facet.PLATFORM and not can_look_up:
             options = [option for option in options if option.count or option.is_on]
-        return Group(name, options, _known(page, facet), is_main, facet)
+        return Group(name, options, _coverage_note(page, facet), is_main, facet)
 
     groups = (
-        group(_("Period"), Facet.SHOWN, times, is_main=True),
+        group(_("Period"), Facet.SHOWN, period_labels, is_main=True),
         group(_("Format"), Facet.FORMAT, FORMATS, is_main=True),
-        group(_("Advertiser"), Facet.ADVERTISER, names, is_main=True),
+        group(_("Advertiser"), Facet.ADVERTISER, advertiser_names, is_main=True),
         group(_("Country"), Facet.COUNTRY, COUNTRY_NAMES, is_main=True),
         group(_("Platform"), Facet.PLATFORM, PLATFORM_NAMES, is_main=False),
         group(_("Landing page"), Facet.PLACE, None, is_main=False),
     )
     return [
-        one
-        for one in groups
-        if one.is_main
-        or len(one.options) > 1
-        or (one.options and (one.note or one.facet is Facet.PLATFORM))
-        or any(option.is_on for option in one.options)
+        candidate
+        for candidate in groups
+        if candidate.is_main
+        or len(candidate.options) > 1
+        or (candidate.options and (candidate.note or candidate.facet is Facet.PLATFORM))
+        or any(option.is_on for option in candidate.options)
     ]
 
 
 def filters_of(groups: Sequence[Group]) -> Sequence[Option]:
-    """Return what is chosen beside the time, so that it can be removed."""
+    """Return the selected options as removal links, skipping the first facet ("Period")."""
     return [option for group in groups[1:] for option in group.options if option.is_on]
 
 
 def period_filter(selection: Selection) -> Sequence[Option]:
-    """Return the period, if one is chosen, so that it can be removed."""
+    """Return a link that removes the date range, if one is selected."""
     period = selection.query.period
     return (
         [Option(str(period), selection.link(period=Period()), None, is_on=True)] if period else []
@@ -109,72 +116,77 @@ def period_filter(selection: Selection) -> Sequence[Option]:
 
 
 def gaps_of(page: DomainPage, selection: Selection) -> Sequence[str]:
-    """Return a sentence for each chosen filter that is not known for all ads."""
-    query, known = selection.query, page.choice.known
-    platform = known.get(Facet.PLATFORM) if query.platform else None
-    country = known.get(Facet.COUNTRY) if query.country else None
+    """Return a caveat for each active filter whose value is not known for all ads."""
+    query, coverage = selection.query, page.choice.known
+    platform = coverage.get(Facet.PLATFORM) if query.platform else None
+    country = coverage.get(Facet.COUNTRY) if query.country else None
     gaps = describe_gaps(page.choice.undated, platform=platform, country=country)
     return [*gaps, *map(describe_absence, page.choice.absences)]
 
 
 def has_unknown_placement(page: DomainPage, selection: Selection) -> bool:
-    """Return whether a platform or a country is chosen that is not known for all ads."""
+    """Return whether a look-up could find more ads for the selected platform or country."""
     return any(is_unknown(page, selection, facet) for facet in (Facet.PLATFORM, Facet.COUNTRY))
 
 
 def is_unknown(page: DomainPage, selection: Selection, facet: str) -> bool:
-    """Return whether a platform, or a country, is chosen that a look-up can tell more about."""
-    chosen = getattr(selection.query, facet)
+    """Return whether the data for the selected placement is incomplete or outdated.
+
+    `facet` is "platform" or "country".
+    """
+    placement = getattr(selection.query, facet)
     outdated = [absence.placement for absence in page.choice.absences if absence.can_ask_again]
-    return bool(chosen and (_known(page, Facet(facet)) or chosen in outdated))
+    return bool(placement and (_coverage_note(page, Facet(facet)) or placement in outdated))
 
 
 def heading_of(page: DomainPage, selection: Selection) -> str:
-    """Return how many ads are chosen, in words."""
-    words, placements = _count(page, selection), _placements(selection)
+    """Return the heading, such as "12 running ads" or "Germany, at some time: 5 of 12 ads"."""
+    heading, placements = _format_count(page, selection), _placement_names(selection)
     for facet, name in placements.items():
-        known, ads = page.choice.known.get(facet, (0, 0))
-        if ads and not known:
+        looked_up, total = page.choice.known.get(facet, (0, 0))
+        if total and not looked_up:
             return _("{}: not looked up yet").format(name)
-        if ads and len(placements) == 1 and not selection.query.place:
-            count, among = count_of(page, selection), _count(page, selection, ads)
+        if total and len(placements) == 1 and not selection.query.place:
+            count, total_text = count_of(page, selection), _format_count(page, selection, total)
             if count:
-                some = number(count) if known == ads else _("at least {}").format(number(count))
-                return _("{}, at some time: {} of {}").format(name, some, among)
-            if known == ads:
-                return _("{}, {}: none of {}").format(name, _as_of_look_up(page), among)
+                count_text = (
+                    number(count) if looked_up == total else _("at least {}").format(number(count))
+                )
+                return _("{}, at some time: {} of {}").format(name, count_text, total_text)
+            if looked_up == total:
+                return _("{}, {}: none of {}").format(name, _look_up_date(page), total_text)
             return _("{}: none found so far").format(name)
     if placements:
-        words = _("{}, at some time: {}").format(", ".join(placements.values()), words)
+        heading = _("{}, at some time: {}").format(", ".join(placements.values()), heading)
     if page.choice.is_undercounted and not selection.query.needs_content:
-        return _("At least {}").format(words)
-    return words if _is_known(page, selection.query.shown) else _("{} so far").format(words)
+        return _("At least {}").format(heading)
+    return heading if _is_complete(page, selection.query.shown) else _("{} so far").format(heading)
 
 
-def _as_of_look_up(page: DomainPage) -> str:
-    then = next((absence.looked_up_at for absence in page.choice.absences), None)
-    return _("as of {}").format(day(archive_day(then))) if then else _("when last looked up")
+def _look_up_date(page: DomainPage) -> str:
+    when = next((absence.looked_up_at for absence in page.choice.absences), None)
+    return _("as of {}").format(day(archive_day(when))) if when else _("when last looked up")
 
 
 def count_of(page: DomainPage, selection: Selection) -> int:
-    """Return how many ads are chosen, as far as they are stored."""
-    counted = page.choice.counts.get(Facet.SHOWN, {}).get(selection.query.shown)
-    return sum(len(one.ids) for one in page.choice.outlines) if counted is None else counted
+    """Return how many stored ads match the filters."""
+    count = page.choice.counts.get(Facet.SHOWN, {}).get(selection.query.shown)
+    return sum(len(outline.ids) for outline in page.choice.outlines) if count is None else count
 
 
-def _placements(selection: Selection) -> Mapping[Facet, str]:
-    """Return the names of the chosen country and platform."""
+def _placement_names(selection: Selection) -> Mapping[Facet, str]:
+    """Return the display names of the selected country and platform."""
     query, names = selection.query, {**COUNTRY_NAMES, **PLATFORM_NAMES}
-    chosen = {Facet.COUNTRY: query.country, Facet.PLATFORM: query.platform}
-    return {facet: names.get(one, one) for facet, one in chosen.items() if one}
+    codes = {Facet.COUNTRY: query.country, Facet.PLATFORM: query.platform}
+    return {facet: names.get(code, code) for facet, code in codes.items() if code}
 
 
-def _count(page: DomainPage, selection: Selection, count: int | None = None) -> str:
+def _format_count(page: DomainPage, selection: Selection, count: int | None = None) -> str:
     count = count_of(page, selection) if count is None else count
     match selection.query.shown:
         case Shown.RUNNING:
-            ads, then = plural(count, "{} running ad", "{} running ads"), _day_of_count(page)
-            return _("{} on {}").format(ads, day(then)) if then else ads
+            ads, counted_on = plural(count, "{} running ad", "{} running ads"), _day_of_count(page)
+            return _("{} on {}").format(ads, day(counted_on)) if counted_on else ads
         case Shown.ACTIVE:
             return count_active(count, day_if_past(page))
         case Shown.NEW:
@@ -188,63 +200,70 @@ def _count(page: DomainPage, selection: Selection, count: int | None = None) -> 
 
 
 def _day_of_count(page: DomainPage) -> date | None:
-    """Return the day of the running ads, unless that is today or yesterday."""
+    """Return the day on which running ads were counted; None for today or yesterday."""
     if page.activity is None:
         return day_if_past(page)
-    then = page.activity.checked_on
-    return then if (archive_day(page.now) - then).days > 1 else None
+    counted_on = page.activity.checked_on
+    return counted_on if (archive_day(page.now) - counted_on).days > 1 else None
 
 
-def _is_known(page: DomainPage, shown: Shown) -> bool:
-    """Return whether all such ads are stored, or there are none."""
+def _is_complete(page: DomainPage, shown: Shown) -> bool:
+    """Return whether all ads of a category, such as "new", have been downloaded."""
     as_of = page.as_of
     if as_of is None or page.complete is not None:
         return True
-    since = {Shown.NEW: as_of.recent, Shown.ACTIVE: as_of.quiet, Shown.QUIET: as_of.quieter}
-    since[Shown.RUNNING] = as_of.day - LAG - timedelta(days=1)
-    return shown in since and is_known(page, since[shown])
+    cut_offs = {Shown.NEW: as_of.recent, Shown.ACTIVE: as_of.quiet, Shown.QUIET: as_of.quieter}
+    cut_offs[Shown.RUNNING] = as_of.day - LAG - timedelta(days=1)
+    return shown in cut_offs and is_known(page, cut_offs[shown])
 
 
 def _options(
     page: DomainPage, selection: Selection, facet: Facet, names: Mapping[Any, str] | None = None
 ) -> Sequence[Option]:
-    """Return the values of a facet: by time in their order, others by their number of ads."""
-    chosen = getattr(selection.query, facet.value)
+    """Return a facet's options: periods and platforms in fixed order, others by ad count."""
+    selected = getattr(selection.query, facet.value)
     counts = page.choice.counts.get(facet)
-    unknown = [shown for shown in Shown if facet is Facet.SHOWN and not _is_known(page, shown)]
+    incomplete = [
+        shown for shown in Shown if facet is Facet.SHOWN and not _is_complete(page, shown)
+    ]
     if facet is Facet.SHOWN:
         values: Sequence[str] = [
-            one for one in Shown if one is not Shown.RUNNING or selection.query.on is None
+            shown for shown in Shown if shown is not Shown.RUNNING or selection.query.on is None
         ]
     elif facet is Facet.PLATFORM:
         values = list(PLATFORM_NAMES)
     elif counts is None:
         values = [] if facet is Facet.COUNTRY else list(names or ())[:MOST]
     else:
-        found = [value for value, count in counts.items() if count or value == chosen]
-        values = sorted(found, key=lambda value: (-counts[value], value))
+        offered = [value for value, count in counts.items() if count or value == selected]
+        values = sorted(offered, key=lambda value: (-counts[value], value))
         if facet is not Facet.COUNTRY:
-            values = values[: _MOST_IN_SELECT if facet is Facet.ADVERTISER else MOST]
-    missing = None if facet in {Facet.SHOWN, Facet.PLATFORM, Facet.COUNTRY} else 0
-    if chosen and chosen not in values:
-        values = [chosen, *values]
+            values = values[: _MAX_ADVERTISERS if facet is Facet.ADVERTISER else MOST]
+    default = None if facet in {Facet.SHOWN, Facet.PLATFORM, Facet.COUNTRY} else 0
+    if selected and selected not in values:
+        values = [selected, *values]
     return [
         Option(
             words=(names or {}).get(value) or (_HOME_PAGE if value == "/" else value),
-            address=selection.link(**{facet.value: _other(facet, value, chosen)}),
-            count=None if counts is None or value in unknown else counts.get(value, missing),
-            is_on=value == chosen,
+            address=selection.link(**{facet.value: _toggle(facet, value, selected)}),
+            count=None if counts is None or value in incomplete else counts.get(value, default),
+            is_on=value == selected,
             value=value,
         )
         for value in values
     ]
 
 
-def _other(facet: Facet, value: str, chosen: str | None) -> str | None:
-    return None if value == chosen and facet is not Facet.SHOWN else value
+def _toggle(facet: Facet, value: str, selected: str | None) -> str | None:
+    """Return the value after a click: None deselects, but a period always stays selected."""
+    return None if value == selected and facet is not Facet.SHOWN else value
 
 
-def _known(page: DomainPage, facet: Facet) -> str:
-    """Return for how many ads a value is known, unless it is for all."""
-    known, ads = page.choice.known.get(facet, (0, 0))
-    return "" if known == ads else _("known for {} of {} ads").format(number(known), number(ads))
+def _coverage_note(page: DomainPage, facet: Facet) -> str:
+    """Return a note such as "known for 20 of 50 ads"; empty if the facet is known for all."""
+    covered, total = page.choice.known.get(facet, (0, 0))
+    return (
+        ""
+        if covered == total
+        else _("known for {} of {} ads").format(number(covered), number(total))
+    )

@@ -1,4 +1,9 @@
-"""The four numbers by which domains are compared. Each leads to what it counts."""
+"""The four numbers by which `/compare` compares domains, each linked to what it counts.
+
+They are the active ads (shown within 30 days), their advertisers, the new ads (first shown within 7
+days), and the ads gone quiet (became inactive within 7 days). A takedown, in which almost all
+running ads leave Google's ad archive early, changes the labels.
+"""
 
 from dataclasses import dataclass
 from datetime import date, timedelta
@@ -19,22 +24,22 @@ class Figure:
     value: str
     note: str
     address: str | None = None
-    """None if there is nothing to see."""
+    """The link's URL; None if there is nothing to list."""
 
 
 def figures_of(page: DomainPage, selection: Selection) -> tuple[Figure, ...]:
-    """Return the figures of a domain that has ads."""
+    """Return the four figures, or none for a domain without ads."""
     as_of = page.as_of
     if as_of is None:
         return ()
     total = sum(page.figures.values(), Figures())
-    month, week = _period(as_of, 30, page), _period(as_of, 7, page)
+    month, week = _period_label(as_of, 30, page), _period_label(as_of, 7, page)
     if as_of.quiet == as_of.removed_on:
         month = _("since the takedown")
-    in_all = _("of {} in all") if page.complete else _("of {} so far")
+    of_total = _("of {} in all") if page.complete else _("of {} so far")
     notes = {
-        Shown.ACTIVE: in_all.format(number(total.held)) if page.complete else _("complete"),
-        Shown.NEW: _newcomer(page, total.new) or _("shown for the first time"),
+        Shown.ACTIVE: of_total.format(number(total.held)) if page.complete else _("complete"),
+        Shown.NEW: _top_advertiser_note(page, total.new) or _("shown for the first time"),
         Shown.QUIET: _("not shown for 30 days"),
     }
 
@@ -43,41 +48,42 @@ def figures_of(page: DomainPage, selection: Selection) -> tuple[Figure, ...]:
 
     def figure(name: str, shown: Shown, since: date) -> Figure:
         count = total.of(shown)
-        address = selection.link(shown=shown, period=Period()) if count else None
+        url = selection.link(shown=shown, period=Period()) if count else None
         if is_known(page, since):
-            return Figure(name, number(count), notes[shown], address)
+            return Figure(name, number(count), notes[shown], url)
         if shown is Shown.QUIET:
             return Figure(name, number(None), _("known once older ads are read"))
-        return Figure(name, number(count), _("so far"), address)
+        return Figure(name, number(count), _("so far"), url)
 
-    payers = Figure(
+    advertisers = Figure(
         _("Their advertisers"),
         number(page.active_payers),
-        in_all.format(number(page.advertiser_count)),
+        of_total.format(number(page.advertiser_count)),
         "#payers" if page.payers else None,
     )
     return (
         figure(_("Shown {}").format(month), Shown.ACTIVE, as_of.quiet),
-        _named_domains(page) if page.domain.advertiser_id else payers,
+        _domains_figure(page) if page.domain.advertiser_id else advertisers,
         figure(_("New {}").format(week), Shown.NEW, as_of.recent),
         figure(_("Gone quiet {}").format(week), Shown.QUIET, as_of.quieter),
     )
 
 
-def _named_domains(page: DomainPage) -> Figure:
-    named = page.named
+def _domains_figure(page: DomainPage) -> Figure:
+    """Return the figure that replaces "Their advertisers" for an advertiser: its domains."""
+    domains = page.named
     return Figure(
         _("Domains in those ads"),
-        number(named.active if named.count else None),
+        number(domains.active if domains.count else None),
         _("as far as they were read"),
-        "#domains" if named.count else None,
+        "#domains" if domains.count else None,
     )
 
 
 def is_known(page: DomainPage, since: date) -> bool:
-    """Return whether all ads that were shown after a day are stored.
+    """Return whether all ads shown after `since` are stored.
 
-    A first check reads the most recently shown ads first, so it knows the newest ones early.
+    The most recently shown ads are downloaded first, so recent days are complete early on.
     """
     if page.complete is not None:
         return True
@@ -87,20 +93,22 @@ def is_known(page: DomainPage, since: date) -> bool:
 
 def day_if_past(page: DomainPage) -> date | None:
     """Return the day that a page's figures are about, unless that is today or yesterday."""
-    then = page.as_of.day if page.as_of else None
-    return then if then and archive_day(page.now) - then > timedelta(days=1) else None
+    as_of_day = page.as_of.day if page.as_of else None
+    return (
+        as_of_day if as_of_day and archive_day(page.now) - as_of_day > timedelta(days=1) else None
+    )
 
 
-def _period(as_of: AsOf, days: int, page: DomainPage) -> str:
-    """Return the days that a figure is about, as the end of its name."""
+def _period_label(as_of: AsOf, days: int, page: DomainPage) -> str:
+    """Return the end of a figure's name, such as "in the last 30 days"."""
     if day_if_past(page) is None:
         return _("in the last {} days").format(days)
     return _("in the {} days to {}").format(days, day(as_of.day))
 
 
-def _newcomer(page: DomainPage, new: int) -> str | None:
-    """Return how many of the new ads one advertiser has, if it is worth saying."""
-    most = max(page.payers, key=lambda payer: payer.figures.new, default=None)
-    if most is None or not new or page.active_payers == 1 or most.figures.new * 2 < new:
+def _top_advertiser_note(page: DomainPage, new_ads: int) -> str | None:
+    """Return "5 by Oak Ltd" if one of several advertisers has at least half of the new ads."""
+    top = max(page.payers, key=lambda advertiser: advertiser.figures.new, default=None)
+    if top is None or not new_ads or page.active_payers == 1 or top.figures.new * 2 < new_ads:
         return None
-    return _("{} by {}").format(number(most.figures.new), most.label)
+    return _("{} by {}").format(number(top.figures.new), top.label)

@@ -1,4 +1,11 @@
-"""Choose a domain's freshness bar, and its button: who may start, continue or stop a check."""
+"""Choose the status bar of a domain page, and the button that starts, continues or stops a check.
+
+A check (`Fetch`) downloads a domain's ads from Google's ad archive. Several users can request the
+same check. A background check waits in the bulk worker pool, and a user can promote it to the
+faster interactive pool. Afterwards the ads' previews (texts and pictures) are downloaded.
+
+`active_bar` and `ended_bar` supply the bar's text; `render` calls this module.
+"""
 
 from dataclasses import replace
 from datetime import timedelta
@@ -34,11 +41,12 @@ def bar_for(
     refusal: str = "",
     outcome: Markup = NOTHING,
 ) -> Bar:
-    """Return the bar for a visitor or a user, who may have requested the active fetch.
+    """Return the bar as `user` sees it; None stands for an anonymous visitor.
 
-    `window` is the age at which a domain becomes stale. With a provider, `rest` is that of the
-    active or stopped fetch. `refusal` says why the user may not promote a waiting fetch now.
-    `outcome` is what the latest check found.
+    `window` is the age at which a domain becomes stale, and `requested` whether the user has
+    requested the active check. `rest` is the remaining cost of the active or stopped check, if
+    requests are billed. `refusal` says why the user may not promote a waiting check now. `outcome`
+    is what the latest check found, such as "6 new ads since 27 December".
     """
     latest = page.latest
     if latest and page.waiting.needs_consent(page.now):
@@ -50,11 +58,11 @@ def bar_for(
         elif requested and user:
             bar = replace(bar, action=Action.STOP, label=_("Stop and keep results"))
         elif user:
-            bar = _with_joining(bar, page, latest, user=user, rest=rest)
+            bar = _with_join_button(bar, page, latest, user=user, rest=rest)
         bar = with_refusal(bar, refusal)
     else:
         bar = _with_previews(ended_bar(page, latest, window, outcome), page)
-        bar = _with_button(bar, page, window, user)
+        bar = _with_check_button(bar, page, window, user)
     if user and (disorder := describe_disorder(page)):
         bar = replace(bar, detail=joined(bar.detail, disorder))
     if user and user.operator and (advice := advise_on_check(page)):
@@ -63,15 +71,18 @@ def bar_for(
 
 
 def without_reading(page: DomainPage) -> DomainPage:
-    """Return a page whose bar says nothing about ads that are still to be read.
+    """Return a copy of the page whose bar will not mention pending previews.
 
-    That is of no use to a visitor whose cards all have their words and pictures.
+    They do not matter to a visitor whose visible ads already have their texts and pictures.
     """
     return replace(page, backlog=Backlog(), previews=PreviewProgress())
 
 
 def with_price(bar: Bar, price: Price, allowance: int | None = None) -> Bar:
-    """Return a bar whose button is billed: a large check shows its price and waits for a click."""
+    """Add the cost of an expensive check to the bar, and require a click to start the check.
+
+    `allowance` is how many billed requests the user has left; None means no limit.
+    """
     if not price.needs_agreement:
         return bar
     cost = _("“{}” costs {}.").format(bar.label, describe_price(price.estimate, price.ceiling))
@@ -79,37 +90,39 @@ def with_price(bar: Bar, price: Price, allowance: int | None = None) -> Bar:
     return replace(bar, detail=detail, submits=False, max_searches=price.ceiling)
 
 
-def _with_read_all(bar: Bar, user: User | None, rest: Rest | None) -> Bar:
+def _with_read_all(bar: Bar, user: User | None, cost: Rest | None) -> Bar:
+    """Add the button that continues a check which stopped at its spending limit."""
     if user is None:
         return replace(bar, action=Action.SIGN_IN, label=_("Sign in to read all"))
-    action = Action.NOTHING if rest and rest.allowance == 0 else Action.CHECK
+    action = Action.NOTHING if cost and cost.allowance == 0 else Action.CHECK
     return replace(bar, action=action, label=_("Read all"))
 
 
-def _with_promotion(bar: Bar, page: DomainPage, window: timedelta, user: User | None) -> Bar:
+def _with_promotion(bar: Bar, page: DomainPage, max_age: timedelta, user: User | None) -> Bar:
     """Add the button for a stale page whose check waits in the bulk pool."""
     if user is None:
         return replace(bar, action=Action.SIGN_IN, label=_("Sign in to check"))
     bar = replace(bar, also_ends=user.operator)
-    submits = page.freshness.auto_refreshes(page.now, window)
+    submits = page.freshness.auto_refreshes(page.now, max_age)
     return replace(bar, action=Action.CHECK, label=_("Check now"), submits=submits)
 
 
 def with_refusal(bar: Bar, refusal: str) -> Bar:
-    """Give the reason in place of a button that would change nothing."""
+    """Replace the check button with `refusal`, if there is a reason why it would be refused."""
     if not refusal or bar.action is not Action.CHECK:
         return bar
     return replace(bar, action=Action.NOTHING, submits=False, detail=joined(bar.detail, refusal))
 
 
-def _with_joining(
+def _with_join_button(
     bar: Bar, page: DomainPage, fetch: Fetch, *, user: User, rest: Rest | None
 ) -> Bar:
-    """Add the button for an active fetch that others have requested."""
+    """Add the button to join, or as an operator to end, a check that others requested."""
     if user.operator and page.waiting.reason not in PAYER_LIMITS:
         return replace(bar, action=Action.END, label=_("Stop for everyone"))
     label = _("Check now") if is_unbegun_background_work(fetch) else _("Keep it running")
     bar = replace(bar, action=Action.CHECK, label=label)
+    # Joining takes over the cost only if the check is automatic or its payer has hit a limit.
     if not (rest and rest.is_on_offer):
         return bar
     if rest.allowance is not None and rest.allowance < rest.price.estimate:
@@ -118,31 +131,31 @@ def _with_joining(
 
 
 def _with_previews(bar: Bar, page: DomainPage) -> Bar:
-    """Say that not all ads can be seen yet, while their previews are read."""
+    """Add a notice while the ads' texts and pictures are still being downloaded."""
     if page.backlog:
         return replace(bar, detail=joined(bar.detail, describe(page.backlog)), is_live=True)
     if page.previews.pool is None:
         return bar
-    reading = _("Texts and pictures of the newest ads are still being read.")
-    return replace(bar, detail=joined(bar.detail, reading), is_live=True)
+    notice = _("Texts and pictures of the newest ads are still being read.")
+    return replace(bar, detail=joined(bar.detail, notice), is_live=True)
 
 
-def _with_button(bar: Bar, page: DomainPage, window: timedelta, user: User | None) -> Bar:
-    """Add the button, or when there will be one. Operators always have it."""
-    checked = page.freshness.checked_at
+def _with_check_button(bar: Bar, page: DomainPage, max_age: timedelta, user: User | None) -> Bar:
+    """Add the check button, or say when it will be available. Operators always get it."""
+    checked_at = page.freshness.checked_at
     is_operator = user is not None and user.operator
-    if checked and not is_operator and not page.freshness.is_stale(page.now, window):
+    if checked_at and not is_operator and not page.freshness.is_stale(page.now, max_age):
         if page.backlog:
-            return bar  # it gives one time, that of the ads
-        due = checked + window
-        upcoming = Markup(_("It can be checked again in {}."))  # noqa: S704 - our catalogue
-        left = upcoming.format(time_tag(due, duration(due - page.now)))
-        return replace(bar, detail=joined(bar.detail, left))
+            return bar  # the bar already gives a time, for the pending previews
+        due = checked_at + max_age
+        template = Markup(_("It can be checked again in {}."))  # noqa: S704 - our catalogue
+        notice = template.format(time_tag(due, duration(due - page.now)))
+        return replace(bar, detail=joined(bar.detail, notice))
     if user is None:
         return replace(bar, action=Action.SIGN_IN, label=_("Sign in to check"))
-    if page.advertiser and not page.known:  # a click on a name should not use up the budget
+    if page.advertiser and not page.known:  # no auto-submit: browsing must not spend the budget
         return replace(bar, action=Action.CHECK, label=_("Check all its ads"))
-    submits = page.freshness.auto_refreshes(page.now, window)
+    submits = page.freshness.auto_refreshes(page.now, max_age)
     latest = page.latest
     ended_midway = latest is not None and latest.state is not FetchState.DONE and latest.pages > 0
     label = _("Check again from the top") if ended_midway else _("Check now")

@@ -1,4 +1,7 @@
-"""The latest checks of a domain: how each ended, and what it found."""
+"""Build the table of recent checks on a domain's history page, for `timeline`.
+
+A check (`Fetch`) is one download of the domain's ads. Its row says how it ended and what it found.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -30,43 +33,46 @@ class Check:
     summary: str
     events: Sequence[Event] = ()
     is_own: bool = False
+    """Whether the viewer requested the check."""
 
 
 def checks_of(
     page: DomainPage, user_id: int | None, events: Sequence[event.Event]
 ) -> Sequence[Check]:
-    """Return the finished checks of a domain, newest first. The bar shows the active one."""
+    """Return a row for each finished check, newest first. The status bar shows an active check."""
     ended = [fetch for fetch in page.fetches if fetch.state is not FetchState.ACTIVE]
-    oldest = min((fetch.id for fetch in ended if fetch.state is FetchState.DONE), default=None)
+    oldest_id = min((fetch.id for fetch in ended if fetch.state is FetchState.DONE), default=None)
     return [
         Check(
             fetch,
-            _summary(fetch, _found_by(fetch, events), is_oldest=fetch.id == oldest),
+            _summary(fetch, _events_of(fetch, events), is_oldest=fetch.id == oldest_id),
             is_own=fetch.is_requested_by(user_id),
         )
         for fetch in ended
     ]
 
 
-def _found_by(fetch: Fetch, events: Sequence[event.Event]) -> Sequence[event.Event]:
-    return [one for one in events if one.fetch_id == fetch.id]
+def _events_of(fetch: Fetch, events: Sequence[event.Event]) -> Sequence[event.Event]:
+    return [news for news in events if news.fetch_id == fetch.id]
 
 
 def _summary(fetch: Fetch, events: Sequence[event.Event], *, is_oldest: bool) -> str:
     """Return how a check ended, and how much it found."""
     if fetch.state is not FetchState.DONE:
-        found = _("{} found before that").format(count_ads(fetch.found)) if fetch.found else ""
-        return ", ".join(filter(None, (STATES[fetch.state], found)))
+        progress = _("{} found before that").format(count_ads(fetch.found)) if fetch.found else ""
+        return ", ".join(filter(None, (STATES[fetch.state], progress)))
     if is_oldest and fetch.new == fetch.found:
         return _("First check: {}").format(count_ads(fetch.found))
-    turns = (one for one in events if one.kind is Kind.TAKEN_DOWN or one.ends_takedown)
-    if turn := next(turns, None):
-        return describe(turn).label
-    if new := sum(one.new_ads for one in events):
-        return plural(new, "{} new ad", "{} new ads")
+    takedown_events = (
+        news for news in events if news.kind is Kind.TAKEN_DOWN or news.ends_takedown
+    )
+    if takedown_event := next(takedown_events, None):
+        return describe(takedown_event).label
+    if new_ads := sum(news.new_ads for news in events):
+        return plural(new_ads, "{} new ad", "{} new ads")
     if fetch.shrunk or not (fetch.found or fetch.is_refresh):
         return (
             _("only {} found").format(count_ads(fetch.found)) if fetch.found else _("no ads found")
         )
-    older = plural(fetch.new, "{} more ad stored", "{} more ads stored")
-    return older if fetch.new else _("no new ads")
+    older_ads = plural(fetch.new, "{} more ad stored", "{} more ads stored")
+    return older_ads if fetch.new else _("no new ads")

@@ -1,4 +1,7 @@
-"""The few events that a domain's page shows as its latest news, each with an ad."""
+"""Build the "latest news" cards of a domain page, for `render`.
+
+Each card describes one event, such as a launch of many ads or a price cut, with an example ad.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -20,8 +23,7 @@ from ppcfetch.tracking.news.words.line import Line
 from ppcfetch.words import _, plural
 from web.http.visitor import services, site
 
-_ROOM = 3
-"""The most cards."""
+_MAX_CARDS = 3
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,41 +33,50 @@ class _NewsCard:
     first_day: date
     last_day: date
     address: str
-    """Empty if no page lists the card's ads."""
+    """The URL of the page that lists the event's ads; empty if there is none."""
     ad: StoredAd | None
-    """An ad of the event that can be seen."""
+    """An example ad with a picture or text."""
     is_major: bool
-    """Whether the card tells an update of the 30 days."""
+    """Whether the event is significant news of the last 30 days."""
 
 
 def is_rival_of(viewer: int | None, domain: DomainName) -> bool:
-    """Return whether a viewer follows a domain only as a rival. A visitor follows none."""
+    """Return whether the user with the ID `viewer` follows the domain only as a rival."""
     return viewer is not None and bool(services().catalogue.read(read_rivals, viewer, [domain]))
 
 
 def latest_of(
     page: DomainPage, on: date | None, viewer: int | None, marks: Sequence[Event]
 ) -> tuple[Sequence[_NewsCard], int]:
-    """Return the cards, and how many events are left out. `marks` are those of the chart."""
+    """Return the cards, and the number of events left out.
+
+    `on` is the past day being viewed, if any. `marks` are the events marked on the page's chart.
+    """
     if not page.ads:
         return (), 0
-    events, more = services().catalogue.read(
+    events, omitted = services().catalogue.read(
         read_latest, page, on, viewer, marks=marks, is_rival=is_rival_of(viewer, page.domain)
     )
-    cards = [_card(page, event) for event in events]
-    is_told = any(one.kind is Kind.TAKEN_DOWN for one in events)
-    if len(cards) < _ROOM and not is_told and (removal := _removal_card(page, on, marks)):
+    cards = [_event_card(page, event) for event in events]
+    has_takedown = any(event.kind is Kind.TAKEN_DOWN for event in events)
+    if len(cards) < _MAX_CARDS and not has_takedown and (removal := _removal_card(page, on, marks)):
+        # A major card goes after the other major cards, and a minor card goes last.
         cards.insert(sum(card.is_major or not removal.is_major for card in cards), removal)
-    return cards, more
+    return cards, omitted
 
 
 def _removal_card(page: DomainPage, on: date | None, marks: Sequence[Event]) -> _NewsCard | None:
-    """Return a card for the chart's last mark if that is a removal, which is no stored event."""
+    """Return a card if the chart's last marker is a removal of many ads from the archive.
+
+    Removals are not stored as events, so `read_latest` does not return them.
+    """
     if not page.activity:
         return None
-    last = on or page.activity.checked_on
-    acted = (one.day for one in marks if one.day <= last)
-    removals = page.activity.big_removals(max(acted, default=page.activity.first_day), last)
+    last_day = on or page.activity.checked_on
+    marked_days = (event.day for event in marks if event.day <= last_day)
+    removals = page.activity.big_removals(
+        max(marked_days, default=page.activity.first_day), last_day
+    )
     if not removals:
         return None
     day = max(removals)
@@ -75,33 +86,34 @@ def _removal_card(page: DomainPage, on: date | None, marks: Sequence[Event]) -> 
     return _NewsCard(line, _("Removal"), day, day, "", None, is_recent)
 
 
-def _card(page: DomainPage, event: Event) -> _NewsCard:
+def _event_card(page: DomainPage, event: Event) -> _NewsCard:
     line = describe(event)
     label = line.label if line.is_sentence else line.event.removesuffix(":") or line.label
-    address = site().prefix + line.path
-    # A move's sentence says how long the move lasted; its last event may have been noticed later.
+    url = site().prefix + line.path
+    # The text of a move (a changed phrase or offer) says how long it lasted. Its last event may
+    # have been noticed later, so that event's day is not used.
     days = first_day_of(event), event.day if event.move else event.latest.day
     # Beside the count of running ads, any other number of ads has to say what it counts.
     if event.kind is Kind.TAKEN_DOWN:
-        address += f"?shown={Shown.EARLIER}#ads"
+        url += f"?shown={Shown.EARLIER}#ads"
         if event.ads > 1:
             line = replace(line, rest=line.rest + _(", counting past ads as well as running ones"))
     if event.kind is Kind.NEW_ADS and not line.is_warning:
-        rest = _(" began")
-        if (length := (days[1] - days[0]).days + 1) > 1:
-            rest += plural(length, " over {} day", " over {} days")
+        suffix = _(" began")
+        if (day_count := (days[1] - days[0]).days + 1) > 1:
+            suffix += plural(day_count, " over {} day", " over {} days")
         if event.ads > 1:
-            rest += _(", counting any that have ended since")
-        line = replace(line, subject=count_ads(event.ads), rest=rest)
+            suffix += _(", counting any that have ended since")
+        line = replace(line, subject=count_ads(event.ads), rest=suffix)
     is_major = is_update(event) and not event.is_only_listed
-    return _NewsCard(line, label, *days, address, _ad_of(page, event), is_major)
+    return _NewsCard(line, label, *days, url, _example_ad(page, event), is_major)
 
 
-def _ad_of(page: DomainPage, event: Event) -> StoredAd | None:
-    """Return one of an event's ads, if possible with a picture; else one of its advertiser."""
+def _example_ad(page: DomainPage, event: Event) -> StoredAd | None:
+    """Pick an ad of the event, or of its newly active advertiser, preferring pictures."""
     latest = event.latest
-    ads = [one for one in latest.shown if event.has_current_ad and still_shows(latest, one)]
+    ads = [ad for ad in latest.shown if event.has_current_ad and still_shows(latest, ad)]
     if event.kind is Kind.ADVERTISER_ACTIVE:
-        ads += [one for one in page.newest if one.ad.advertiser_id == event.advertiser_id]
-    visible = [one for one in ads if one.content.picture or one.content.wording]
-    return min(visible, key=lambda one: one.content.picture is None, default=None)
+        ads += [stored for stored in page.newest if stored.ad.advertiser_id == event.advertiser_id]
+    visible = [ad for ad in ads if ad.content.picture or ad.content.wording]
+    return min(visible, key=lambda ad: ad.content.picture is None, default=None)

@@ -1,4 +1,8 @@
-"""Take the button off a freshness bar when the user's limits would refuse its request."""
+"""Remove the button from a domain page's status bar if the user's limits would refuse the check.
+
+A user may run only so many checks (downloads of a domain's ads) at once, and has a daily allowance
+of archive pages or billed requests. `render` calls this module.
+"""
 
 from dataclasses import replace
 
@@ -17,36 +21,38 @@ from web.http.visitor import current_user, services, site
 
 
 def describe_refusal(refusal: NotAllowedNow | None) -> str:
-    """Return a limit in words, with a link to the user's checks if stopping one would help."""
+    """Return the refusal's message, with a link to the user's checks if stopping one would help."""
     if not isinstance(refusal, TooManyActive):
         return str(refusal or "")
-    address = url_for("accounts.show", _anchor="checks")
-    return joined(str(refusal), Markup('<a href="{}">{}</a>').format(address, _("See them")))
+    url = url_for("accounts.show", _anchor="checks")
+    return joined(str(refusal), Markup('<a href="{}">{}</a>').format(url, _("See them")))
 
 
 def within_limits(bar: Bar, page: DomainPage) -> Bar:
-    """Return the bar with the reason in place of a button that could not start a check.
+    """Replace a button that could not start a check with the reason why.
 
-    A bar that already blames the user's billed searches gains the time when some are free again.
+    If the bar already says that the allowance is used up, add when the next check is possible.
     """
     user = current_user()
     if user is None:
         return bar
-    read, per_day = services().catalogue.read, site().pages_per_day
+    read, daily_pages = services().catalogue.read, site().pages_per_day
     is_active = page.latest is not None and page.latest.state is FetchState.ACTIVE
     if bar.action is Action.CHECK and not is_active:
-        # At a provider, "Read all" is limited by billed searches, which the bar has judged already.
-        is_billed_rest = bar.state is State.ASKING and site().source.is_billed
-        max_pages = None if is_billed_rest else per_day
+        # At a paid provider, "Read all" is limited by billed requests, which `bar_for` has tested.
+        is_billed_read_all = bar.state is State.ASKING and site().source.is_billed
+        max_pages = None if is_billed_read_all else daily_pages
         refusal = read(limit_reached, user.id, site().fetches_at_once, max_pages)
         return with_refusal(bar, describe_refusal(refusal))
     if bar.action is Action.CHECK and not site().source.is_billed:
-        # Joining would not keep the check running for a person who has no pages left.
-        return with_refusal(bar, describe_refusal(read(limit_reached, user.id, None, per_day)))
+        # Joining would not keep the check running for a user who has no pages left.
+        return with_refusal(bar, describe_refusal(read(limit_reached, user.id, None, daily_pages)))
     cannot_read_all = bar.state is State.ASKING and bar.action is Action.NOTHING
     own_check_waits = (
         bar.action is Action.STOP and page.waiting.reason is WaitReason.DAILY_ALLOWANCE
     )
     if cannot_read_all or own_check_waits:
-        return replace(bar, detail=joined(bar.detail, read(describe_next_check, user.id, per_day)))
+        return replace(
+            bar, detail=joined(bar.detail, read(describe_next_check, user.id, daily_pages))
+        )
     return bar

@@ -1,4 +1,7 @@
-"""What a check has found, in words for the freshness bar and for the check's own page."""
+"""Describe what a check (`Fetch`, one download of a domain's ads) found that was new.
+
+The phrase appears in the domain page's status bar and on the check's own page.
+"""
 
 from flask import url_for
 from markupsafe import Markup
@@ -17,22 +20,22 @@ from web.http.visitor import services
 def describe_new_ads(fetch: Fetch, outcome: CheckOutcome, since: str) -> str:
     """Return a phrase such as "6 new ads since 27 December", where `since` names the day.
 
-    It is empty if the check found nothing new but read only a part, which proves nothing.
+    The phrase is empty if an incomplete check found nothing new, because that proves nothing.
     """
     if outcome.new_ads:
         ads = plural(outcome.new_ads, "{} new ad", "{} new ads")
-        words = _("at least {} since {}") if outcome.may_be_more else _("{} since {}")
-        return words.format(ads, since)
-    if outcome.may_be_more or _has_read_only_a_part(fetch):
+        template = _("at least {} since {}") if outcome.may_be_more else _("{} since {}")
+        return template.format(ads, since)
+    if outcome.may_be_more or _is_incomplete(fetch):
         return ""
     if fetch.new:
-        older = plural(fetch.new, "{} older ad", "{} older ads")
-        return _("{} added since {}").format(older, since)
+        older_ads = plural(fetch.new, "{} older ad", "{} older ads")
+        return _("{} added since {}").format(older_ads, since)
     return _("no new ads since {}").format(since)
 
 
 def link_to_outcome(page: DomainPage) -> Markup:
-    """Return what the latest check found as a link to its page, if there is anything to say."""
+    """Return the latest check's result as a link to its page; empty if there is nothing to say."""
     fetch = page.latest
     if fetch is None or fetch.state is FetchState.ACTIVE or len(page.fetches) == 1:
         return NOTHING
@@ -40,15 +43,15 @@ def link_to_outcome(page: DomainPage) -> Markup:
     if outcome.before is None:
         return NOTHING
     since = day_in_words(archive_day(outcome.before), archive_day(page.now))
-    words = describe_new_ads(fetch, outcome, since)
-    if not words:
+    phrase = describe_new_ads(fetch, outcome, since)
+    if not phrase:
         return NOTHING
-    address = url_for("pages.fetch", domain=page.domain.name, fetch_id=fetch.id)
-    return Markup('<a href="{}">{}</a>').format(address, words)
+    url = url_for("pages.fetch", domain=page.domain.name, fetch_id=fetch.id)
+    return Markup('<a href="{}">{}</a>').format(url, phrase)
 
 
 def _cached_outcome(page: DomainPage, fetch: Fetch) -> CheckOutcome:
-    """Count once for each check, because the bar is worked out for every request."""
+    """Return the check's outcome, cached because the bar is built for every request."""
     cache = page_cache().outcomes
     outcome = cache.get(page.domain, page.fetches)
     if outcome is None:
@@ -57,8 +60,11 @@ def _cached_outcome(page: DomainPage, fetch: Fetch) -> CheckOutcome:
     return outcome
 
 
-def _has_read_only_a_part(fetch: Fetch) -> bool:
-    """A short check that ended well has read all that could be new, so it is not a part."""
+def _is_incomplete(fetch: Fetch) -> bool:
+    """Return whether the check may have missed new ads.
+
+    A successful short check (`is_refresh`) skips old ads, but reads all that could be new.
+    """
     if fetch.state is not FetchState.DONE or fetch.broke_off or fetch.shrunk:
         return True
     if fetch.is_refresh or fetch.total is None:

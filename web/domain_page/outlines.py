@@ -1,4 +1,7 @@
-"""Of the thousands of ads that a page counts, only those that it shows are read whole."""
+"""Load the full data of the few ads that a domain page displays.
+
+The page counts thousands of ads, so it starts from outlines: just enough to group and sort them.
+"""
 
 from collections.abc import Sequence
 
@@ -9,14 +12,26 @@ from web.http.visitor import services
 
 
 def with_faces(page: DomainPage, groups: Sequence[Alike]) -> Sequence[SameAds]:
-    """Return some groups of the page's outlines, each with the ad that stands for it read whole."""
-    faces = [next((one for one in group if one.has_picture), group[0]) for group in groups]
-    whole = [face.stored for face in faces if face.stored]
-    if len(whole) < len(faces):
-        whole = list(services().catalogue.read(read_whole, page.domain, faces))
+    """Convert groups of outlines to groups of ads, fully loading one representative of each.
+
+    The representative is the first ad with a picture, or else the first ad.
+    """
+    representatives = [
+        next((outline for outline in group if outline.has_picture), group[0]) for group in groups
+    ]
+    full_ads = [
+        representative.stored for representative in representatives if representative.stored
+    ]
+    if len(full_ads) < len(representatives):
+        full_ads = list(services().catalogue.read(read_whole, page.domain, representatives))
     return [
         SameAds(
-            tuple(ad if one is face else one.stored or stand_in(page.domain, one) for one in group)
+            tuple(
+                ad
+                if outline is representative
+                else outline.stored or stand_in(page.domain, outline)
+                for outline in group
+            )
         )
-        for group, face, ad in zip(groups, faces, whole, strict=True)
+        for group, representative, ad in zip(groups, representatives, full_ads, strict=True)
     ]

@@ -1,4 +1,9 @@
-"""Which domains an advertiser pays for, and with which words."""
+"""Build the section of an advertiser's page that lists the domains it advertises, for `render`.
+
+A domain is listed if a check (a download of that domain's ads) found the advertiser (`PaidDomain`),
+or if the advertiser's ads name the domain (`NamedDomain`). A verdict says whether the advertiser is
+the domain's own account, a partner or somebody else.
+"""
 
 import re
 from collections import defaultdict
@@ -21,9 +26,9 @@ from web.rendering.formatting import ad_text
 
 CARDS = 8
 ANY_NUMBER = "…\N{WORD JOINER}"
-_NUMBER = re.compile(r"\d+(?:[.,]\d+)*")
+_NUMBER_PATTERN = re.compile(r"\d+(?:[.,]\d+)*")
 SHARED_WORDS = range(2, 9)
-"""How many words ads for several domains must have in common, and how many are compared."""
+"""The lengths, in words, of the phrases that are compared between headlines."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,56 +41,60 @@ class DomainRow:
     active: int
     last_shown: datetime | None
     usual: str | None
+    """The most frequent ad text for the domain."""
     is_confirmed: bool
-    """Whether the figures are from a check of the domain, rather than from the words of ads."""
+    """Whether the figures come from a check of the domain, rather than from ads that name it."""
     is_exact: bool = True
-    """False if its name was only read from pictures."""
+    """False if the domain's name was only read from pictures, by OCR."""
     paid: PaidDomain | None = None
     language: str | None = None
 
     @property
     def countries(self) -> Sequence[str]:
-        """Where its ads were shown, as far as is known."""
+        """The countries in which the ads are known to have been shown."""
         return self.paid.countries if self.paid else ()
 
     @property
     def running(self) -> int | None:
-        """The running ads that the domain's page has for it; None if they are not known."""
+        """The advertiser's running ads as counted on the domain's page; None if unknown."""
         return self.paid.running if self.paid and self.is_confirmed else None
 
 
 @dataclass(frozen=True, slots=True)
 class PaidDomains:
-    """That part of an advertiser's page."""
+    """The template data for the section."""
 
     page: AdvertiserPage
     sentence: str
     first: PaidDomain | None
-    """The domain of its oldest ad."""
+    """The domain of the advertiser's oldest ad."""
     looked_up: int
+    """The number of domains on the whole site."""
     cards: Sequence[SameAds]
     accounts: Mapping[Key, Account] = field(default_factory=dict)
-    """Whose account it is for each of the domains."""
+    """The verdict and its basis, by (domain, advertiser ID)."""
     rows: Sequence[DomainRow] = ()
     brands: Sequence[Standing] = ()
-    """The viewer's brand alerts."""
+    """The advertiser's status in each of the viewer's alerts about misuse of a brand."""
 
     @property
     def markable(self) -> Sequence[DomainName]:
-        """The domains for which the viewer can mark it, the likeliest first."""
-        cases = [one.domain for one in self.brands if one.has_case]
-        listed = [row.domain for row in self.rows]
-        return list(dict.fromkeys([*cases, *listed, *(one.domain for one in self.brands)]))
+        """The domains for which the viewer can set a verdict, the likeliest first."""
+        flagged = [brand.domain for brand in self.brands if brand.has_case]
+        advertised = [row.domain for row in self.rows]
+        return list(
+            dict.fromkeys([*flagged, *advertised, *(brand.domain for brand in self.brands)])
+        )
 
 
 def paid_domains(advertiser_id: str, named: Sequence[NamedDomain] = ()) -> PaidDomains:
-    """Return what to show of the domains that were looked up or are `named`. Raises: NotFound."""
+    """Build the section from checked domains and those `named` in ads. Raises: NotFound."""
     page = services().catalogue.advertiser(advertiser_id)
     dated = [paid for paid in page.domains if paid.first_shown]
     user, read = current_user(), services().catalogue.read
     confirmed = {paid.domain: paid for paid in page.domains}
-    by_words = {one.domain: one for one in named}
-    keys = {domain: (domain.name, advertiser_id) for domain in (*confirmed, *by_words)}
+    named_in_ads = {entry.domain: entry for entry in named}
+    keys = {domain: (domain.name, advertiser_id) for domain in (*confirmed, *named_in_ads)}
     accounts = read(read_accounts, list(keys.values()), user.id if user else None)
     return PaidDomains(
         page=page,
@@ -95,15 +104,17 @@ def paid_domains(advertiser_id: str, named: Sequence[NamedDomain] = ()) -> PaidD
         cards=fold_ads(page.newest)[:CARDS],
         accounts=accounts,
         rows=[
-            _row(confirmed.get(domain), by_words.get(domain), accounts[key].verdict)
+            _build_row(confirmed.get(domain), named_in_ads.get(domain), accounts[key].verdict)
             for domain, key in keys.items()
         ],
         brands=read(read_standings, user.id, advertiser_id) if user else (),
     )
 
 
-def _row(paid: PaidDomain | None, named: NamedDomain | None, verdict: Verdict | None) -> DomainRow:
-    """Return the figures of the domain's check, unless more ads name it than that has found."""
+def _build_row(
+    paid: PaidDomain | None, named: NamedDomain | None, verdict: Verdict | None
+) -> DomainRow:
+    """Build a row from the domain's check, or from the ads that name it if those are more."""
     if named and (paid is None or named.ads > paid.ads):
         return DomainRow(
             domain=named.domain,
@@ -132,7 +143,7 @@ def _row(paid: PaidDomain | None, named: NamedDomain | None, verdict: Verdict | 
 
 
 def sentence_of(page: AdvertiserPage) -> str:
-    """Return what to say first: what is so now, of the domains that somebody has looked up."""
+    """Return the opening sentence: which of the checked domains the advertiser pays for now."""
     active = [paid for paid in page.domains if paid.figures.active]
     if not page.domains:
         return _("Pays for no ads to domains that were looked up here.")
@@ -140,48 +151,49 @@ def sentence_of(page: AdvertiserPage) -> str:
         return _("Its ads to domains known here have all gone quiet.")
     if page.active_domains == 1 and active:
         [paid] = active
-        named = _("Pays for ads to one domain known here: {}, which has the same name.")
-        other = _("Pays for ads to one domain known here: {}.")
-        return (named if paid.has_its_name else other).format(paid.domain.unicode)
+        same_name = _("Pays for ads to one domain known here: {}, which has the same name.")
+        other_name = _("Pays for ads to one domain known here: {}.")
+        return (same_name if paid.has_its_name else other_name).format(paid.domain.unicode)
     count = number(page.active_domains)
-    words, domains = shared_words(active)
-    if not words:
+    phrase, phrase_count = shared_words(active)
+    if not phrase:
         return _("Pays for ads to {} domains that were looked up here.").format(count)
-    if domains == page.active_domains:
-        return _("Pays for ads to {} domains, usually with “{}”.").format(count, words)
+    if phrase_count == page.active_domains:
+        return _("Pays for ads to {} domains, usually with “{}”.").format(count, phrase)
     return _("Pays for ads to {} domains, for {} of them usually with “{}”.").format(
-        count, number(domains), words
+        count, number(phrase_count), phrase
     )
 
 
 def shared_words(domains: Sequence[PaidDomain]) -> tuple[str, int]:
-    """Return the words that the usual headlines for most domains share, and for how many.
+    """Return the phrase shared by the most domains' usual headlines, and the number of domains.
 
-    That is at least half of the domains. The longest such words are returned; numbers in them may
-    differ.
+    The phrase must occur for at least two domains and half of all; otherwise return `("", 0)`. The
+    longest phrase wins a tie. Numbers may differ: "Save 20 today" and "Save 30 today" give "Save …
+    today".
     """
-    found: dict[tuple[str, ...], list[str]] = defaultdict(list)
+    occurrences: dict[tuple[str, ...], list[str]] = defaultdict(list)
     for paid in domains:
         headline = ad_text(paid.usual.content.words.headline) if paid.usual else ""
-        for folded, written in dict(_runs(headline)).items():
-            found[folded].append(written)
+        for key, phrase in dict(_ngrams(headline)).items():
+            occurrences[key].append(phrase)
     shared = {
-        folded: written
-        for folded, written in found.items()
-        if len(written) > 1 and len(written) * 2 >= len(domains)
+        key: phrases
+        for key, phrases in occurrences.items()
+        if len(phrases) > 1 and len(phrases) * 2 >= len(domains)
     }
     if not shared:
         return "", 0
-    best = shared[max(shared, key=lambda one: (len(shared[one]), len(one), one))]
-    words = best[0] if len(set(best)) == 1 else _NUMBER.sub(ANY_NUMBER, best[0])
-    return words, len(best)
+    best = shared[max(shared, key=lambda key: (len(shared[key]), len(key), key))]
+    result = best[0] if len(set(best)) == 1 else _NUMBER_PATTERN.sub(ANY_NUMBER, best[0])
+    return result, len(best)
 
 
-def _runs(text: str) -> Iterator[tuple[tuple[str, ...], str]]:
-    """Yield words that stand beside each other, each folded and as they are written."""
+def _ngrams(text: str) -> Iterator[tuple[tuple[str, ...], str]]:
+    """Yield each sequence of 2 to 8 adjacent words, as (normalised words, original text)."""
     words = list(folded_words(text))
     for length in SHARED_WORDS:
         for first in range(len(words) - length + 1):
-            run = words[first : first + length]
-            folded = tuple(_NUMBER.sub("0", word) for word, _begin, _end in run)
-            yield folded, text[run[0][1] : run[-1][2]]
+            ngram = words[first : first + length]
+            normalised = tuple(_NUMBER_PATTERN.sub("0", word) for word, _begin, _end in ngram)
+            yield normalised, text[ngram[0][1] : ngram[-1][2]]

@@ -1,4 +1,9 @@
-"""The table of those who pay, with the reason for each verdict."""
+"""Build the table of advertisers ("payers") on a domain page, for `render`.
+
+Each row explains the advertiser's verdict: whether it is the domain's own account, a partner such
+as an agency, or "somebody else". Somebody else with active ads is shown first, as a warning.
+`viewer` is the ID of the user whose verdicts apply.
+"""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
@@ -15,19 +20,19 @@ from web.domain_page.selection import Section, Selection
 from web.http.visitor import may_browse, services
 
 SHORT = 8
-_ON_PAGE = 50
+_PAGE_SIZE = 50
 
 
 @dataclass(frozen=True, slots=True)
 class PayerRow:
-    """One advertiser."""
+    """The table row of one advertiser."""
 
     payer: Payer
     name: str
     verdict: str
     evidence: str
     is_warning: bool
-    """Somebody else pays at the moment."""
+    """Whether the advertiser is "somebody else" and has active ads."""
     countries: tuple[str, ...]
 
 
@@ -39,11 +44,11 @@ class PayerPage:
     number: int = 1
     last: int = 1
     listed: int = 0
-    """The advertisers on all pages."""
+    """The number of advertisers on all pages."""
 
 
 def with_every_warning(page: DomainPage, viewer: int | None) -> DomainPage:
-    """Return a page that also lists those who are somebody else, however few ads they have."""
+    """Add the "somebody else" advertisers that `page.payers` omits for having too few ads."""
     if page.advertiser_count <= len(page.payers):
         return page
     others = services().catalogue.read(read_unlisted_others, page, viewer)
@@ -51,80 +56,86 @@ def with_every_warning(page: DomainPage, viewer: int | None) -> DomainPage:
 
 
 def page_of_payers(page: DomainPage, wanted: int, viewer: int | None) -> PayerPage:
-    """Return a page of a domain's advertisers, or the nearest page that there is.
+    """Return page number `wanted` of the table, or the nearest page that exists.
 
     Every advertiser of the last 30 days is on some page, so that the table adds up to the count.
     """
-    known = {one.advertiser_id: one for one in page.payers}
+    by_id = {advertiser.advertiser_id: advertiser for advertiser in page.payers}
     running = page.as_of.running.by_advertiser if page.as_of and page.as_of.running else {}
-    warnings = [key for key, one in known.items() if _is_warning(one)]
-    read, recent = services().catalogue.read, list[str]()
-    if page.as_of and page.as_of.running and page.advertiser_count > len(known):
-        recent += read(read_recent_payer_ids, page.domain, page.as_of)
-    listed = list(dict.fromkeys([*warnings, *running, *known, *recent]))
-    last = max(-(-len(listed) // _ON_PAGE), 1)
-    at = min(max(wanted, 1), last)
-    keys = listed[(at - 1) * _ON_PAGE : at * _ON_PAGE]
-    if page.as_of and (missing := [key for key in keys if key not in known]):
-        found = read(read_payers, page.domain, page.as_of, count=0, also=missing, viewer=viewer)
-        known |= {one.advertiser_id: one for one in as_visible(found)}
-    return PayerPage(tuple(known[key] for key in keys if key in known), at, last, len(listed))
+    warning_ids = [key for key, advertiser in by_id.items() if _is_warning(advertiser)]
+    read, recent_ids = services().catalogue.read, list[str]()
+    if page.as_of and page.as_of.running and page.advertiser_count > len(by_id):
+        recent_ids += read(read_recent_payer_ids, page.domain, page.as_of)
+    all_ids = list(dict.fromkeys([*warning_ids, *running, *by_id, *recent_ids]))
+    last_page = max(-(-len(all_ids) // _PAGE_SIZE), 1)  # division that rounds up
+    current = min(max(wanted, 1), last_page)
+    page_ids = all_ids[(current - 1) * _PAGE_SIZE : current * _PAGE_SIZE]
+    if page.as_of and (missing := [key for key in page_ids if key not in by_id]):
+        loaded = read(read_payers, page.domain, page.as_of, count=0, also=missing, viewer=viewer)
+        by_id |= {advertiser.advertiser_id: advertiser for advertiser in as_visible(loaded)}
+    return PayerPage(
+        tuple(by_id[key] for key in page_ids if key in by_id), current, last_page, len(all_ids)
+    )
 
 
 def payer_rows(page: DomainPage, selection: Selection, user_id: int | None) -> Sequence[PayerRow]:
-    """Return the rows: a few, unless all are wanted."""
-    countries: dict[str, set[str]] = {payer.advertiser_id: set() for payer in page.payers}
+    """Return the first few rows, or all of them if the table is expanded."""
+    countries: dict[str, set[str]] = {advertiser.advertiser_id: set() for advertiser in page.payers}
     for stored in page.choice.at_other_times:
         countries.setdefault(stored.ad.advertiser_id, set()).update(stored.content.countries or ())
-    for one in page.choice.outlines:
-        if one.countries and one.advertiser_id in countries:
-            countries[one.advertiser_id].update(one.countries)
-    # Somebody else who pays at the moment comes before an owner with more ads.
-    payers = sorted(page.payers, key=_is_warning, reverse=True)
-    shown = payers if selection.whole is Section.PAYERS else payers[:SHORT]
+    for outline in page.choice.outlines:
+        if outline.countries and outline.advertiser_id in countries:
+            countries[outline.advertiser_id].update(outline.countries)
+    # Warnings come first, even before an owner with more ads.
+    ranked = sorted(page.payers, key=_is_warning, reverse=True)
+    visible = ranked if selection.whole is Section.PAYERS else ranked[:SHORT]
     return [
         PayerRow(
-            payer=payer,
-            name=payer.label,
-            verdict=VERDICTS[payer.verdict],
-            evidence=evidence_of(payer, user_id, with_others=may_browse()),
-            is_warning=_is_warning(payer),
-            countries=tuple(sorted(countries.get(payer.advertiser_id, ()))),
+            payer=advertiser,
+            name=advertiser.label,
+            verdict=VERDICTS[advertiser.verdict],
+            evidence=evidence_of(advertiser, user_id, with_others=may_browse()),
+            is_warning=_is_warning(advertiser),
+            countries=tuple(sorted(countries.get(advertiser.advertiser_id, ()))),
         )
-        for payer in shown
+        for advertiser in visible
     ]
 
 
-def _is_warning(payer: Payer) -> bool:
-    return payer.verdict is WARNS and payer.figures.active > 0
+def _is_warning(advertiser: Payer) -> bool:
+    return advertiser.verdict is WARNS and advertiser.figures.active > 0
 
 
 def evidence_of(payer: Payer, user_id: int | None, *, with_others: bool = True) -> str:
-    """Return why an advertiser's account is said to be whose, and what else it pays for."""
-    parts = [*_reasons(payer, user_id), *([_elsewhere(payer)] if with_others else ())]
+    """Explain an advertiser's verdict. `with_others` adds which other domains it advertises."""
+    parts = [
+        *_verdict_reasons(payer, user_id),
+        *([_describe_other_domains(payer)] if with_others else ()),
+    ]
     evidence = "; ".join(parts)
     return evidence[:1].upper() + evidence[1:]
 
 
-def _reasons(payer: Payer, user_id: int | None) -> Iterator[str]:
-    if payer.evidence is Evidence.PERSON:
-        by_you = payer.set_by == user_id
+def _verdict_reasons(advertiser: Payer, user_id: int | None) -> Iterator[str]:
+    """Yield who set the verdict by hand, or else the facts that it was derived from."""
+    if advertiser.evidence is Evidence.PERSON:
+        by_you = advertiser.set_by == user_id
         sentence = _("Set by you on {}") if by_you else _("Set by an operator on {}")
-        if not by_you and payer.account.said and not payer.account.said.by_operator:
+        if not by_you and advertiser.account.said and not advertiser.account.said.by_operator:
             sentence = _("Set by a colleague on {}")
-        yield sentence.format(day(payer.set_at))
+        yield sentence.format(day(advertiser.set_at))
         return
-    if payer.named:
-        yield _("name matches {}").format(payer.named.unicode)
-    yield from facts_of(payer.account.record)
+    if advertiser.named:
+        yield _("name matches {}").format(advertiser.named.unicode)
+    yield from facts_of(advertiser.account.record)
 
 
-def _elsewhere(payer: Payer) -> str:
-    count = len(payer.elsewhere)
+def _describe_other_domains(advertiser: Payer) -> str:
+    count = len(advertiser.elsewhere)
     if not count:
         return _("pays for no other domain here")
     if count == 1:
-        return _("also pays for {}").format(payer.elsewhere[0].unicode)
+        return _("also pays for {}").format(advertiser.elsewhere[0].unicode)
     if count == ELSEWHERE:
         return _("pays for {} or more other domains here").format(number(count))
     return _("pays for {} other domains here").format(number(count))

@@ -1,4 +1,8 @@
-"""People ask where a domain's ads are shown: the form with its cost, and its request."""
+"""The form on a domain page that looks up in which countries and on which platforms ads ran.
+
+Each placement (a country or platform, such as `DE` or `youtube`) needs its own requests
+("searches") to Google's ad archive, so the form shows the cost first.
+"""
 
 from dataclasses import dataclass
 from functools import cache
@@ -21,13 +25,13 @@ from web.http.visitor import require_user, services, site
 from web.rendering.formatting import options_of
 
 MOST_COUNTRIES = 5
-"""Of one request."""
+"""The maximum number of countries in one request."""
 COUNTRY_OPTIONS = options_of(COUNTRY_NAMES)
-"""For a ``<select>``. Written once, since every domain's page has it."""
+"""The HTML options of a ``<select>``, rendered once because every domain page includes them."""
 
 
 def country_options() -> str:
-    """Return the options of those countries that the site's source can search."""
+    """Return the HTML options for the countries that the site's archive source can search."""
     return _options_for(site().source) if site().source.is_billed else COUNTRY_OPTIONS
 
 
@@ -40,15 +44,15 @@ def _options_for(source: Source) -> str:
 
 @dataclass(frozen=True, slots=True)
 class Offer:
-    """What a person can have looked up, and what that costs at most."""
+    """How many ads a look-up would cover, and its maximum cost."""
 
     ads: int
-    """This many of the most recently shown."""
+    """The number of ads, taken from the most recently shown."""
     is_all: bool
-    """Whether the domain has no others."""
+    """Whether these are all of the domain's ads."""
     most_countries: int = MOST_COUNTRIES
     is_recent: bool = False
-    """Whether they are all those of the last 30 days."""
+    """Whether these are exactly the ads of the last 30 days."""
 
     @property
     def per_country(self) -> int:
@@ -62,7 +66,7 @@ class Offer:
 
 
 def offer_of(page: DomainPage, selection: Selection) -> Offer:
-    """Return the offer for a view. Active ads are the most recently shown, so they cost least."""
+    """Estimate a look-up for the selected ads. Active ads are listed first, so they cost least."""
     query = selection.query
     only_active = query.shown in {Shown.RUNNING, Shown.ACTIVE, Shown.NEW} and query.on is None
     active = sum(page.figures.values(), Figures()).active
@@ -71,28 +75,32 @@ def offer_of(page: DomainPage, selection: Selection) -> Offer:
 
 
 def request_placements(domain: DomainName) -> str:
-    """Have what the form names looked up; return the address of the view that it was sent from.
+    """Queue the look-up in the submitted form, and return the URL to redirect back to.
 
     Raises: InvalidFilter, NotAllowedNow, NotFound.
     """
     user, form = require_user(), request.form
-    view = dict(parse_qsl(form.get("view", "")))
-    selection = selection_from(domain, view, archive_today())
+    url_args = dict(parse_qsl(form.get("view", "")))
+    selection = selection_from(domain, url_args, archive_today())
     g.back = selection.link()
-    stored = services().catalogue.state(domain).ads
-    if not stored:
+    stored_ads = services().catalogue.state(domain).ads
+    if not stored_ads:
         raise NotFound(f"there are no ads of {domain} here")
-    placements = _countries(form["countries"]) if "countries" in form else list(PLATFORM_NAMES)
-    # The form says for how many ads the person has seen the cost.
-    ads = min(max(form.get("count", 1, type=int), 1), stored, MOST_ADS)
+    placements = (
+        _parse_searchable_countries(form["countries"])
+        if "countries" in form
+        else list(PLATFORM_NAMES)
+    )
+    # `count` is the number of ads for which the user was shown the cost.
+    ads = min(max(form.get("count", 1, type=int), 1), stored_ads, MOST_ADS)
     content, budget = services().content, site().pages_per_day
     if not content.request_placements(domain, placements, ads, user.id, pages_per_day=budget):
         raise NotAllowedNow(_("That was looked up already. Nothing was requested."))
     return selection.link(country=placements[0]) if "countries" in form else selection.link()
 
 
-def _countries(typed: str) -> list[str]:
-    codes = parse_countries(typed)
+def _parse_searchable_countries(text: str) -> list[str]:
+    codes = parse_countries(text)
     if not 0 < len(codes) <= MOST_COUNTRIES:
         raise InvalidFilter(
             _("Enter 1 to {} countries, such as Germany, US.").format(MOST_COUNTRIES)

@@ -1,6 +1,6 @@
-"""Rows and cards that somebody has on screen keep their places while the page fills.
+"""Keep visible rows and cards from jumping while an open domain page receives updates.
 
-The browser names them by an ID. Their figures are current; only their order is the old one.
+The browser sends the IDs of the items on screen. They get current data but keep their positions.
 """
 
 from collections.abc import Callable, Iterable, Sequence
@@ -12,18 +12,21 @@ T = TypeVar("T")
 def in_place(
     ranked: Sequence[T], kept: Sequence[str], ids_of: Callable[[T], Iterable[str]]
 ) -> Sequence[T]:
-    """Return the items with each kept one in its place. The best others take the free places."""
+    """Move each item with an ID in `kept` to that ID's index; the others fill the gaps by rank.
+
+    For example, items ranked c, a, b with `kept` IDs a, b come out as a, b, c.
+    """
     if not kept:
         return ranked
-    places = {key: place for place, key in enumerate(kept)}
-    fixed: dict[int, T] = {}
-    free = []
+    index_by_id = {item_id: index for index, item_id in enumerate(kept)}
+    pinned: dict[int, T] = {}
+    result = []
     for item in ranked:
-        own = [places.pop(key) for key in ids_of(item) if key in places]
-        if own:
-            fixed[min(own)] = item
+        indexes = [index_by_id.pop(item_id) for item_id in ids_of(item) if item_id in index_by_id]
+        if indexes:
+            pinned[min(indexes)] = item
         else:
-            free.append(item)
-    for place in sorted(fixed):
-        free.insert(place, fixed[place])
-    return free
+            result.append(item)
+    for index in sorted(pinned):
+        result.insert(index, pinned[index])
+    return result

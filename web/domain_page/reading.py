@@ -1,4 +1,8 @@
-"""What a visitor may read about a domain: strangers do not learn which others were looked up."""
+"""Load a domain page's data as the current visitor may see it.
+
+Users get their own verdicts on advertisers (own account, partner or somebody else). Visitors who
+may not browse the site must not learn which other domains were looked up here.
+"""
 
 from collections.abc import Iterable
 from dataclasses import replace
@@ -10,7 +14,7 @@ from web.http.visitor import current_user, may_browse, services
 
 
 def read_domain(query: DomainQuery, state: DomainPage | None = None) -> DomainPage:
-    """Return a domain's page for this visitor. Pass its state if that was just read."""
+    """Return the page data for this visitor. Pass the domain's `state` if it was just read."""
     page = page_cache().page(query, state)
     if (user := current_user()) and page.payers:
         payers = services().catalogue.read(with_own_verdicts, page.domain, page.payers, user.id)
@@ -19,12 +23,11 @@ def read_domain(query: DomainQuery, state: DomainPage | None = None) -> DomainPa
 
 
 def as_visible(payers: Iterable[Payer]) -> tuple[Payer, ...]:
-    """Return advertisers with only what this visitor may know of them."""
-    return tuple(payers if may_browse() else map(_alone, payers))
+    """Return the advertisers, hiding their other domains unless the visitor may browse."""
+    return tuple(payers if may_browse() else map(_hide_other_domains, payers))
 
 
-def _alone(payer: Payer) -> Payer:
-    """Return an advertiser as if it paid for no other domain."""
-    is_named = payer.evidence is Evidence.OTHER_NAME
-    evidence = None if is_named else payer.evidence
-    return replace(payer, elsewhere=(), named=None, evidence=evidence)
+def _hide_other_domains(advertiser: Payer) -> Payer:
+    names_other_domain = advertiser.evidence is Evidence.OTHER_NAME
+    evidence = None if names_other_domain else advertiser.evidence
+    return replace(advertiser, elsewhere=(), named=None, evidence=evidence)

@@ -1,4 +1,10 @@
-"""The HTML of a domain's page: as it is opened, and as an update of one that is open."""
+"""Render the page of a domain or advertiser, both for the first view and for htmx updates.
+
+This module assembles the sections that its sibling modules build. The "bar" is the status line
+about the latest check (`Fetch`), one download of the ads. A `state` is a `DomainPage` with only
+status and progress loaded. `has_asked` means that the open page has requested missing ad texts or
+pictures, and so polls more often.
+"""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -73,19 +79,19 @@ from web.rendering.costs import allowance_left, cost_of_watch
 from web.rendering.facts import show_facts
 from web.rendering.template_globals import is_quiet
 
-_EXAMPLES = 3
-"""Domains that the demo suggests in place of one that it does not know."""
+_MAX_EXAMPLES = 3
+"""How many domains the demo suggests in place of an unknown domain."""
 WITHDRAWN = _(
     "Your request was withdrawn. There were other requests for this check, so it continued."
 )
-_ASKS_AGAIN = _(
+_WITHDRAWN_AND_STOPPED = _(
     "Your request was withdrawn. A list, a watch or somebody else still wants this check, so it"
     " goes on when somebody chooses “Read all” again, or later if the rest fits a watcher’s share."
 )
 
 
 def render_page(state: DomainPage, selection: Selection) -> bytes:
-    """Return the page of a domain whose state was just read. Strangers share an unchanged one."""
+    """Render the whole page from a freshly read state. Anonymous visitors share cached HTML."""
     is_personal = current_user() or cookie(notes.COOKIE) or "HX-Request" in request.headers
     # An advertiser's page also changes with the checks of its domains.
     if is_personal or not state.ads or state.domain.advertiser_id:
@@ -102,22 +108,34 @@ def render_page(state: DomainPage, selection: Selection) -> bytes:
 
 
 def render_update(selection: Selection) -> str:
-    """Return the page for a browser that has it open, with what is on screen in its old order."""
+    """Render an update for an open page, keeping the rows on screen in their order."""
     return _render(read_domain(selection.query), selection, is_update=True)
 
 
 def render_bar(state: DomainPage, selection: Selection, *, has_asked: bool) -> str:
-    """Return the bar alone."""
-    live = _live(state, _bar(state, are_cards_filled=False), selection, has_asked=has_asked)
-    return render_template("domain_page/progress.html", **live)
+    """Render only the status bar."""
+    context = _polling_context(
+        state, _build_bar(state, are_cards_filled=False), selection, has_asked=has_asked
+    )
+    return render_template("domain_page/progress.html", **context)
 
 
 def _html_version(page: DomainPage) -> object:
-    """The bar is worked out for each request, since it says how long ago the check was."""
-    return data_version(page), _bar(page), version_of(page), interval_of(page), page.is_unlisted
+    """Return the cache version. It includes the bar, whose "checked … ago" changes with time."""
+    return (
+        data_version(page),
+        _build_bar(page),
+        version_of(page),
+        interval_of(page),
+        page.is_unlisted,
+    )
 
 
-def _bar(page: DomainPage, *, are_cards_filled: bool = True) -> Bar:
+def _build_bar(page: DomainPage, *, are_cards_filled: bool = True) -> Bar:
+    """Build the status bar with the current user's costs and limits.
+
+    `are_cards_filled` means that no visible ad still lacks its text or picture.
+    """
     user, latest = current_user(), page.latest
     requested = (
         user is not None
@@ -125,28 +143,30 @@ def _bar(page: DomainPage, *, are_cards_filled: bool = True) -> Bar:
         and latest.state is FetchState.ACTIVE
         and services().requesters.include(latest.id, user.id)
     )
-    read, person, per_day = (
+    read, user_id, per_day = (
         services().catalogue.read,
         user.id if user else None,
         site().pages_per_day,
     )
     quota = read(read_quota) if site().source.is_billed else None
-    has_rest = latest and (latest.state is FetchState.ACTIVE or latest.needs_consent)
-    running = latest if has_rest else None
-    rest = (
-        read(read_rest, quota, running, user_id=person, per_day=per_day)
-        if quota and running
+    is_unfinished = latest and (latest.state is FetchState.ACTIVE or latest.needs_consent)
+    unfinished = latest if is_unfinished else None
+    remaining_cost = (
+        read(read_rest, quota, unfinished, user_id=user_id, per_day=per_day)
+        if quota and unfinished
         else None
     )
     limits = {"at_once": site().fetches_at_once, "per_day": per_day}
-    limit = read(promotion_refusal, running.id, person, **limits) if user and running else None
+    refusal = (
+        read(promotion_refusal, unfinished.id, user_id, **limits) if user and unfinished else None
+    )
     bar = bar_for(
         without_reading(page) if user is None and are_cards_filled else page,
         site().stale_window,
         user,
         requested=requested,
-        rest=rest,
-        refusal=describe_refusal(limit),
+        rest=remaining_cost,
+        refusal=describe_refusal(refusal),
         outcome=link_to_outcome(page),
     )
     if bar.state is State.NONE and site().only_country:
@@ -154,7 +174,7 @@ def _bar(page: DomainPage, *, are_cards_filled: bool = True) -> Bar:
     elif bar.state is State.NONE and _is_unknown_to_demo(page):
         bar = replace(bar, headline=_("The demo has no ads for this domain."), detail=NOTHING)
     bar = within_limits(bar, page)
-    if running or bar.action is not Action.CHECK or not site().source.is_billed:
+    if unfinished or bar.action is not Action.CHECK or not site().source.is_billed:
         return bar
     price = read(read_price, page.domain.name, site().reach)
     return with_price(bar, price, allowance_left(price.ordinary))
@@ -163,7 +183,7 @@ def _bar(page: DomainPage, *, are_cards_filled: bool = True) -> Bar:
 def _is_unknown_to_demo(page: DomainPage) -> bool:
     """Return whether a domain lacks ads only because the archive is an emulator.
 
-    Before a check, that is certain only for a name that does not end like the invented ones.
+    Before a check, that is certain only for names outside `.example`, where the demo's domains are.
     """
     domain = page.domain
     if not site().invented or page.ads or domain.advertiser_id or domain.name in site().examples:
@@ -171,59 +191,68 @@ def _is_unknown_to_demo(page: DomainPage) -> bool:
     return page.complete is not None or not domain.name.endswith(".example")
 
 
-def _live(
+def _polling_context(
     page: DomainPage, bar: Bar, selection: Selection, *, has_asked: bool
 ) -> dict[str, object]:
-    """Return the bar, and where and how often an open page asks for updates."""
-    every = interval_of(page, has_asked=has_asked)
-    update = url_for(
+    """Return the template variables for the bar and for polling (URL and interval)."""
+    interval = interval_of(page, has_asked=has_asked)
+    poll_url = url_for(
         "domains.progress",
         domain=page.domain.name,
         view=selection.query_string or None,
         withdrawn=request.args.get("withdrawn", type=int),
         asked=1 if has_asked else None,
-        every=every,
+        every=interval,
         content=content_of(page),
         version=version_of(page),
     )
     return {
         "bar": bar,
         "domain": page.domain.name,
-        "update": update if bar.is_live or has_asked or page.previews.is_looking_up else None,
-        "every": every,
+        "update": poll_url if bar.is_live or has_asked or page.previews.is_looking_up else None,
+        "every": interval,
     }
 
 
 def _render(page: DomainPage, selection: Selection, *, is_update: bool = False) -> str:
-    def kept(name: str) -> Sequence[str]:
+    def ids_on_screen(name: str) -> Sequence[str]:
         return request.args.get(f"keep_{name}", "").split(" ")[:MOST] if is_update else ()
 
+    # The default view shows running ads. If there are none, show all ads, last shown first.
     if selection.is_bare and page.as_of and page.as_of.running and not page.as_of.running.total:
-        last_shown = replace(selection.query, shown=Shown.ALL)
-        selection = replace(selection, query=last_shown, order=Order.LAST)
+        all_ads = replace(selection.query, shown=Shown.ALL)
+        selection = replace(selection, query=all_ads, order=Order.LAST)
         page = read_domain(selection.query, page)
     user = current_user()
     user_id = user.id if user else None
     page = with_every_warning(page, user_id)
     has_table = selection.whole is Section.PAYERS
-    listed = page_of_payers(page, selection.payer_page, user_id) if has_table else PayerPage()
-    payers = tuple(in_place(listed.payers, kept("payers"), lambda one: [one.advertiser_id]))
+    table_page = page_of_payers(page, selection.payer_page, user_id) if has_table else PayerPage()
+    payers = tuple(
+        in_place(
+            table_page.payers,
+            ids_on_screen("payers"),
+            lambda advertiser: [advertiser.advertiser_id],
+        )
+    )
     paid = page.advertiser and paid_domains(page.advertiser.advertiser_id, page.named.rows)
     by_size = tuple(paid.rows if paid else ())
-    domains = tuple(in_place(by_size, kept("named"), lambda one: [one.domain.name]))
+    domains = tuple(in_place(by_size, ids_on_screen("named"), lambda row: [row.domain.name]))
     if is_update:
-        wordings, cards = _tab(page, selection, kept("wordings"), kept("ads"))
+        wordings, cards = _build_tabs(
+            page, selection, ids_on_screen("wordings"), ids_on_screen("ads")
+        )
     else:
-        wordings, cards = _remembered_tab(page, selection)
-    marks = _marks(page, user_id)
+        wordings, cards = _cached_tabs(page, selection)
+    marks = _chart_events(page, user_id)
     latest, more_news = latest_of(page, selection.query.on, user_id, marks)
-    faces = [same.face for same in cards.cards]
-    form = reading_form(page, faces, page.choice.ads)
-    bar = _bar(page, are_cards_filled=bool(faces) and not any(map(is_missing, faces)))
+    card_ads = [group.face for group in cards.cards]
+    form = reading_form(page, card_ads, page.choice.ads)
+    bar = _build_bar(page, are_cards_filled=bool(card_ads) and not any(map(is_missing, card_ads)))
     watched = user is not None and services().watches.has(user.id, page.domain)
     watched_list = user and services().watches.list_of(user.id, page.domain)
     facets = facets_of(page, selection, can_look_up=user is not None)
-    active = sum(figures.active for figures in page.figures.values())
+    active_ads = sum(figures.active for figures in page.figures.values())
     return render_template(
         "domain_page/advertiser.html" if page.domain.advertiser_id else "domain_page/domain.html",
         paid=paid and replace(paid, rows=domains),
@@ -232,7 +261,7 @@ def _render(page: DomainPage, selection: Selection, *, is_update: bool = False) 
         summary=_summary(page, selection),
         related_domains=_related_domains(page),
         searched=page.domain.unicode,
-        done=_after_withdrawal(bar),
+        done=_withdrawal_notice(bar),
         watched=watched,
         watched_list=watched_list,
         watch_cost="" if watched or watched_list else cost_of_watch([page.domain]),
@@ -240,14 +269,14 @@ def _render(page: DomainPage, selection: Selection, *, is_update: bool = False) 
         orders=ORDERS,
         shares=shares_of(page, is_signed_in=user is not None),
         payers=has_table and payer_rows(replace(page, payers=payers), selection, user_id),
-        listed=listed,
+        listed=table_page,
         verdicts=VERDICTS,
         twins=twins_among(page.payers),
         wordings=wordings,
         cards=cards,
         is_sorted=wordings.is_sorted
         and cards.is_sorted
-        and (payers, domains) == (listed.payers, by_size),
+        and (payers, domains) == (table_page.payers, by_size),
         reading_form=form,
         heading=heading_of(page, selection),
         chosen=count_of(page, selection),
@@ -261,13 +290,13 @@ def _render(page: DomainPage, selection: Selection, *, is_update: bool = False) 
         warnings=[card for card in latest if card.line.is_warning],
         latest=[card for card in latest if not card.line.is_warning],
         more_news=more_news,
-        wording_limit=describe_wording_limit(site().previews, active),
+        wording_limit=describe_wording_limit(site().previews, active_ads),
         is_quiet=partial(_is_quiet, page),
-        year=page.ads and _year(page, selection.query.on, marks),
-        **_live(page, bar, selection, has_asked=form is not None),
+        year=page.ads and _render_chart(page, selection.query.on, marks),
+        **_polling_context(page, bar, selection, has_asked=form is not None),
         is_update=is_update,
         is_unknown_to_demo=_is_unknown_to_demo(page),
-        examples=[DomainName(example) for example in site().examples[:_EXAMPLES]],
+        examples=[DomainName(example) for example in site().examples[:_MAX_EXAMPLES]],
     )
 
 
@@ -283,7 +312,7 @@ def _summary(page: DomainPage, selection: Selection) -> str:
 
 
 def _related_domains(page: DomainPage) -> Sequence[DomainName]:
-    """Return the domains to link to. `read_domain` leaves none for those who may not browse."""
+    """Return the advertisers' other domains; none for a visitor who may not browse."""
     advertisers = [payer for payer in page.payers if payer.elsewhere]
     if not advertisers or page.domain.advertiser_id:
         return ()
@@ -296,26 +325,26 @@ def _is_quiet(page: DomainPage, last_shown: datetime | None) -> bool:
     return bool(has_ended) or is_quiet(last_shown)
 
 
-def _marks(page: DomainPage, viewer: int | None) -> Sequence[Event]:
-    """Return the events that the chart marks. They depend on the viewer's verdicts."""
+def _chart_events(page: DomainPage, viewer: int | None) -> Sequence[Event]:
+    """Return the events to mark on the chart, which depend on the viewer's advertiser verdicts."""
     if not (page.activity and page.as_of):
         return ()
     return services().catalogue.read(read_marks, [page.domain], page.as_of.day, viewer)
 
 
-def _year(page: DomainPage, on: date | None, marks: Sequence[Event]) -> str:
-    """Return the box with the count and its chart."""
+def _render_chart(page: DomainPage, past_day: date | None, marks: Sequence[Event]) -> str:
+    """Return the cached HTML of the running-ad count and the chart of its year."""
     today, facts = archive_day(page.now), None
     if page.activity and page.as_of:
-        period = Period.until(on or today)
+        period = Period.until(past_day or today)
         facts = Facts(page.activity, period, marks, bool(page.as_of.taken_down_on))
     cache, key = page_cache().charts, (request.script_root, page.domain)
-    version = data_version(page), page.title, on, marks
+    version = data_version(page), page.title, past_day, marks
     html = cache.get(key, version)
     if html is None:
         year = facts and show_facts(facts, today)
         section = get_template_attribute("domain_page/chart.html", "section")
-        html = section(page, year, on, _awaits_count(page), request.script_root)
+        html = section(page, year, past_day, _awaits_count(page), request.script_root)
         cache.put(key, version, html, len(html))
     return html
 
@@ -323,37 +352,39 @@ def _year(page: DomainPage, on: date | None, marks: Sequence[Event]) -> str:
 def _awaits_count(page: DomainPage) -> bool:
     """Return whether a check may have changed the ads since they were counted."""
     running = page.as_of and page.as_of.running
-    counted = running.fetch_id if running else None
-    return bool(counted) and any(one.id > (counted or 0) and one.found for one in page.fetches)
+    counted_id = running.fetch_id if running else None
+    return bool(counted_id) and any(
+        fetch.id > (counted_id or 0) and fetch.found for fetch in page.fetches
+    )
 
 
-def _tab(
+def _build_tabs(
     page: DomainPage,
     selection: Selection,
     kept_wordings: Sequence[str] = (),
     kept_ads: Sequence[str] = (),
 ) -> tuple[Wordings, Cards]:
-    """Return wordings and cards, of which only those of the open tab are worked out."""
+    """Return the contents of the two tabs (ad texts, ad cards). The closed tab is left empty."""
     if selection.whole is Section.WORDINGS:
         return wordings_of(page, selection, kept_wordings), Cards((), 0)
     return Wordings((), 0), cards_of(page, selection, kept_ads)
 
 
-def _remembered_tab(page: DomainPage, selection: Selection) -> tuple[Wordings, Cards]:
-    """Return the open tab, which is the same for everybody."""
+def _cached_tabs(page: DomainPage, selection: Selection) -> tuple[Wordings, Cards]:
+    """Return the tabs from the cache, as they are the same for everybody."""
     cache, version = page_cache().tables, (data_version(page), version_of(page))
-    found = cache.get(selection, version)
-    if found is None:
-        found = wordings, cards = _tab(page, selection)
-        shown = (*cards.cards, *(row.same for row in wordings.rows))
-        cache.put(selection, version, found, 1 + sum(same.count for same in shown))
-    return found
+    tabs = cache.get(selection, version)
+    if tabs is None:
+        tabs = wordings, cards = _build_tabs(page, selection)
+        groups = (*cards.cards, *(row.same for row in wordings.rows))
+        cache.put(selection, version, tabs, 1 + sum(group.count for group in groups))
+    return tabs
 
 
-def _after_withdrawal(bar: Bar) -> str | None:
-    """Return why the fetch has not ended, if the person has just withdrawn their request."""
+def _withdrawal_notice(bar: Bar) -> str | None:
+    """Explain why the check has not ended, if the user has just withdrawn their request."""
     if bar.fetch_id is None or request.args.get("withdrawn", type=int) != bar.fetch_id:
         return None
     if bar.state == State.ASKING:
-        return _ASKS_AGAIN
+        return _WITHDRAWN_AND_STOPPED
     return WITHDRAWN if bar.is_live and bar.action is not Action.STOP else None

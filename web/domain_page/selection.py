@@ -1,4 +1,9 @@
-"""Which ads a page is about: the query string, and the links that change it."""
+"""Parse a domain page's query string into filters and display options, and build links from them.
+
+For example, `?shown=new&format=video&sort=newest` selects the new video ads, newest first. `shown`
+is a category such as running or new, `place` a landing page, `on` a past day to look back at, and
+`all` the section to expand.
+"""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, fields, replace
@@ -22,15 +27,15 @@ from ppcfetch.words import _
 
 MAX_ID_LENGTH = 64
 MAX_PLACE_LENGTH = 100
-_MAX_PAGE_LENGTH = 6
+_MAX_PAGE_DIGITS = 6
 EARLIEST = date(2018, 1, 1)
-"""The archive began later."""
+"""The earliest day accepted for `on`. Google's ad archive began later."""
 
 _Kind = TypeVar("_Kind", bound=StrEnum)
 
 
 class Order(StrEnum):
-    """The orders of ads and wordings."""
+    """The sort orders of ad cards and of the table of ad texts."""
 
     LONGEST = "longest"
     NEWEST = "newest"
@@ -38,7 +43,7 @@ class Order(StrEnum):
 
 
 class Section(StrEnum):
-    """Parts of the page that are short or left out until somebody wants to see all of them."""
+    """Sections that are shortened or hidden until expanded: advertisers, ad texts, ad cards."""
 
     PAYERS = "payers"
     WORDINGS = "wordings"
@@ -54,36 +59,37 @@ ORDERS = {
 
 @dataclass(frozen=True, slots=True)
 class Selection:
-    """What a person has chosen to see of a domain."""
+    """The filters, sort order and expanded section of a domain page."""
 
     query: DomainQuery
     order: Order = Order.LONGEST
     whole: Section | None = None
-    """The part of which everything is shown."""
+    """The expanded section, if any."""
     problem: str = ""
-    """Why the period, platform or country in the address was not applied."""
+    """The error message if the URL's date range, platform or country was invalid and ignored."""
     is_bare: bool = False
-    """Whether the address chooses nothing, so that the page decides with which ads to start."""
+    """Whether the URL has no options, so that the page picks the default view."""
     payer_page: int = 1
-    """The page of the table of advertisers."""
+    """The page number in the table of advertisers."""
 
     @property
     def is_plain(self) -> bool:
-        """Whether this is the page that search engines should list."""
+        """Whether this is the canonical, unfiltered page that search engines should index."""
         return self.is_bare or self == Selection(DomainQuery(self.query.domain))
 
     @property
     def can_list(self) -> bool:
-        """Whether every single ad that matches can be listed, however many there are.
+        """Whether the paginated list of all ads (`every_ad`) supports these filters.
 
-        Countries and landing pages are known of read ads only, which the page itself counts.
+        Countries and landing pages are known only for ads whose content was downloaded, and only
+        the domain page counts those.
         """
         query = self.query
         return query.country is None and query.place is None and query.on is None
 
     @property
     def chosen(self) -> Mapping[str, str | None]:
-        """What is chosen, as arguments of the addresses of lists and files."""
+        """The filters as URL arguments for the list of all ads and for downloads."""
         query = self.query
         return {
             "domain": query.domain.name,
@@ -97,84 +103,89 @@ class Selection:
 
     @property
     def query_string(self) -> str:
-        """What `selection_of_page` makes this selection of again."""
+        """The query string from which `selection_of_page` rebuilds this selection."""
         link = self.link(None, whole=self.whole, payer_page=self.payer_page)
         return "" if self.is_bare else urlsplit(link).query
 
     @property
     def beside_period(self) -> Sequence[tuple[str, str]]:
-        """The arguments that stay when a period is entered; it replaces any other time."""
+        """The URL arguments that the date range form keeps: all but the time filters."""
         return self.without("from", "to", "shown", "on")
 
     def without(self, *names: str) -> Sequence[tuple[str, str]]:
-        """Return the other arguments of its address, for a form that sets these."""
+        """Return the URL arguments except `names`, for a form that sets those itself."""
         arguments = parse_qsl(urlsplit(self.link(None)).query)
         return [(name, value) for name, value in arguments if name not in names]
 
     def link(self, anchor: str | None = "ads", **changes: object) -> str:
-        """Return the address of this selection with changes. Of the parts, only the tab stays."""
-        of_query = {name: value for name, value in changes.items() if name in _QUERY}
-        query = replace(self.query, **of_query)  # type: ignore[arg-type]  # names of fields
+        """Return the page's URL with some fields of the selection or its query changed.
+
+        An expanded section collapses again, except for the tab of ad texts (`WORDINGS`).
+        """
+        query_changes = {name: value for name, value in changes.items() if name in _QUERY_FIELDS}
+        query = replace(self.query, **query_changes)  # type: ignore[arg-type]  # names of fields
         tab = self.whole if self.whole is Section.WORDINGS else None
         order, page = changes.get("order", self.order), changes.get("payer_page", 1)
-        others = {
+        arguments = {
             "format": query.format,
             "advertiser": query.advertiser_id,
             "country": query.country,
             "place": query.place,
             "on": query.on and query.on.isoformat(),
             **period_and_platform(query),
-            "sort": None if order is _usual_order(query.shown) else order,
+            "sort": None if order is _default_order(query.shown) else order,
             "all": changes.get("whole", tab),
             "page": None if page == 1 else page,
         }
-        is_implied = query.shown is _usual(query.period) and any(others.values())
+        # Omit a default `shown`, unless that leaves no arguments: a bare URL means running ads.
+        is_implied = query.shown is _default_shown(query.period) and any(arguments.values())
         shown = None if is_implied else query.shown
         path = url_for("domains.show", domain=query.domain.name)
-        return path + _after_path(anchor, shown=shown, **others)
+        return path + _url_suffix(anchor, shown=shown, **arguments)
 
 
 @lru_cache(maxsize=10_000)
-def _after_path(anchor: str | None, **arguments: object) -> str:
-    """Return the query and anchor as `url_for` would. Most pages need the same few dozen."""
-    given = {name: value for name, value in arguments.items() if value is not None}
-    return urlunsplit(("", "", "", urlencode(given, safe="!$'()*,/:;?@"), anchor or ""))
+def _url_suffix(anchor: str | None, **arguments: object) -> str:
+    """Encode query and anchor as `url_for` would. Cached, as most pages need the same few dozen."""
+    present = {name: value for name, value in arguments.items() if value is not None}
+    return urlunsplit(("", "", "", urlencode(present, safe="!$'()*,/:;?@"), anchor or ""))
 
 
-_QUERY = frozenset(field.name for field in fields(DomainQuery))
-_REFUSABLE = (("from", "to"), ("platform",), ("country",))
-"""The arguments of each filter whose invalid value is an error."""
-_ARGUMENTS = {"shown", "format", "advertiser", "place", "on", "sort", "all"}.union(*_REFUSABLE)
+_QUERY_FIELDS = frozenset(field.name for field in fields(DomainQuery))
+_STRICT_FILTERS = (("from", "to"), ("platform",), ("country",))
+"""The filters, as groups of argument names, for which an invalid value is an error."""
+_ARGUMENTS = {"shown", "format", "advertiser", "place", "on", "sort", "all"}.union(*_STRICT_FILTERS)
 
 
 def selection_from(domain: DomainName, arguments: Mapping[str, str], today: date) -> Selection:
-    """Read the query string. Other invalid values are ignored.
+    """Parse URL arguments, ignoring most invalid values.
 
-    Raises: InvalidFilter for a period, platform or country, since other ads would pass for them.
+    Raises: InvalidFilter for a bad date range, platform or country, because unfiltered ads would be
+    mistaken for matches.
     """
     period = Period.parse(arguments.get("from"), arguments.get("to"))
     platform, country = arguments.get("platform"), arguments.get("country", "").strip()
     query = DomainQuery(
         domain=domain,
-        shown=one_of(Shown, arguments.get("shown")) or _usual(period),
+        shown=one_of(Shown, arguments.get("shown")) or _default_shown(period),
         format=one_of(AdFormat, arguments.get("format")),
         advertiser_id=arguments.get("advertiser", "")[:MAX_ID_LENGTH] or None,
         country=parse_country(country) if country else None,
         place=arguments.get("place", "")[:MAX_PLACE_LENGTH] or None,
-        on=_past_day(arguments.get("on", ""), today),
+        on=_parse_past_day(arguments.get("on", ""), today),
         period=period,
         platform=parse_platform(platform) if platform else None,
     )
-    if query.on and query.shown is Shown.RUNNING:  # Which ads ran is known only of the last check.
+    if query.on and query.shown is Shown.RUNNING:  # Running ads are not recorded for past days.
         query = replace(query, shown=Shown.ACTIVE)
-    order = one_of(Order, arguments.get("sort")) or _usual_order(query.shown)
-    page = arguments.get("page", "")[:_MAX_PAGE_LENGTH]
-    whole = one_of(Section, arguments.get("all"))
-    return Selection(query, order, whole, payer_page=int(page) if page.isdecimal() else 1)
+    order = one_of(Order, arguments.get("sort")) or _default_order(query.shown)
+    page = arguments.get("page", "")[:_MAX_PAGE_DIGITS]
+    expanded = one_of(Section, arguments.get("all"))
+    return Selection(query, order, expanded, payer_page=int(page) if page.isdecimal() else 1)
 
 
 def selection_of_page(domain: DomainName, arguments: Mapping[str, str], today: date) -> Selection:
-    """Read the query string of a page, which without any choice has the running ads.
+    """Parse URL arguments like `selection_from`, but default to running ads for a bare URL.
 
     Raises: InvalidFilter.
     """
@@ -186,42 +197,42 @@ def selection_of_page(domain: DomainName, arguments: Mapping[str, str], today: d
 def selection_or_problem(
     domain: DomainName, arguments: Mapping[str, str], today: date
 ) -> Selection:
-    """Read the query string for a page that can say why it leaves out an invalid filter."""
+    """Parse URL arguments, dropping invalid filters and reporting them in `problem`."""
     try:
         return selection_of_page(domain, arguments, today)
     except InvalidFilter:
-        rest, problems = dict(arguments.items()), []
-    for names in _REFUSABLE:
-        given = {name: rest.pop(name) for name in names if name in rest}
+        accepted, problems = dict(arguments.items()), []
+    for names in _STRICT_FILTERS:
+        filter_args = {name: accepted.pop(name) for name in names if name in accepted}
         try:
-            selection_from(domain, given, today)
-        except InvalidFilter as invalid:
-            problems.append(str(invalid))
+            selection_from(domain, filter_args, today)
+        except InvalidFilter as error:
+            problems.append(str(error))
         else:
-            rest |= given
-    return replace(selection_from(domain, rest, today), problem=" ".join(problems))
+            accepted |= filter_args
+    return replace(selection_from(domain, accepted, today), problem=" ".join(problems))
 
 
 def period_and_platform(query: DomainQuery) -> dict[str, Any]:
-    """Return these two filters as arguments of an address."""
+    """Return the query's date range and platform as URL arguments."""
     return {"from": query.period.first, "to": query.period.last, "platform": query.platform}
 
 
-def _usual(period: Period) -> Shown:
-    """Return which ads are meant if the address does not say: all of a period, else active ones."""
+def _default_shown(period: Period) -> Shown:
+    """Return the default category: all ads within a date range, and otherwise active ads."""
     return Shown.ALL if period else Shown.ACTIVE
 
 
-def _usual_order(shown: Shown) -> Order:
+def _default_order(shown: Shown) -> Order:
     return Order.NEWEST if shown is Shown.RUNNING else Order.LONGEST
 
 
 def one_of(kinds: type[_Kind], text: str | None) -> _Kind | None:
-    """Return the value with this text, None without one."""
-    return next((one for one in kinds if one == text), None)
+    """Return the enum member whose value is `text`, or None."""
+    return next((member for member in kinds if member == text), None)
 
 
-def _past_day(text: str, today: date) -> date | None:
+def _parse_past_day(text: str, today: date) -> date | None:
     try:
         day = date.fromisoformat(text)
     except ValueError:

@@ -54,6 +54,7 @@ def _describe_empty_archive(page: DomainPage, *, is_stale: bool) -> str:
 
 
 def _describe_running(page: DomainPage, past_day: date | None, *, is_stale: bool) -> str:
+    """Return the clause about running ads, with a date unless the count is current."""
     count = _latest_count(page)
     if past_day and (count is None or past_day < count.day):
         return _describe_past_day(page, past_day)
@@ -99,14 +100,15 @@ def _describe_count(page: DomainPage, count: _RunningCount, *, is_past: bool) ->
 def _count_advertisers(page: DomainPage, count: _RunningCount) -> int | None:
     """Return how many advertisers run the counted ads, or None if that is not known.
 
-    An early count is stored without its advertisers, and the page of a past day reads none.
+    An early count (made before all ads were first downloaded) is stored without its advertisers,
+    and the page of a past day does not load them.
     """
     running = page.as_of.running if page.as_of else None
     return len(running.by_advertiser) if running and running.total == count.ads else None
 
 
 def _describe_past_day(page: DomainPage, past_day: date) -> str:
-    """Describe a day before the last check. Its count is inferred from the dates of the ads."""
+    """Describe a day before the last update, whose count is inferred from the ads' dates."""
     ads = page.activity.running_on(past_day) if page.activity else None
     if ads is None:
         return _("it is not known how many Google ads ran to {} on {}").format(

@@ -1,4 +1,4 @@
-"""The page of a domain's whole history."""
+"""Render `/domains/<domain>/history`: events such as launches, and recent updates of the ads."""
 
 from datetime import date, timedelta
 from http import HTTPStatus
@@ -18,23 +18,23 @@ from web.http.visitor import current_user, services, site
 
 
 def render_history(domain: DomainName) -> Response:
-    """Return the page of all events of a period, and of the latest checks. Raises: NotFound."""
+    """Render the events of the URL's date range, by default 30 days. Raises: NotFound."""
     state, read = services().catalogue.state(domain), services().catalogue.read
     if not state.known:
         raise NotFound(f"nobody has looked up {domain} yet")
     try:
-        asked, problem = Period.parse(request.args.get("from"), request.args.get("to")), None
-    except InvalidFilter as invalid:
-        asked, problem = Period(), str(invalid)
-    first = asked.first or first_of_month_to(asked.last or as_of_page(state).day)
-    period, user = Period(first, asked.last), current_user()
+        requested, problem = Period.parse(request.args.get("from"), request.args.get("to")), None
+    except InvalidFilter as error:
+        requested, problem = Period(), str(error)
+    first = requested.first or first_of_month_to(requested.last or as_of_page(state).day)
+    period, user = Period(first, requested.last), current_user()
     viewer = user.id if user else None
     page = request.args.get("page", 1, type=int)
-    found = read(
+    timeline = read(
         read_timeline, domain, period, viewer, page=page, is_rival=is_rival_of(viewer, domain)
     )
 
-    def address(first: date | None, last: date | None, page: int | None = None) -> str:
+    def history_url(first: date | None, last: date | None, page: int | None = None) -> str:
         days = {"from": first, "to": last}
         return url_for("domains.show_history", domain=domain.name, page=page, **days)  # type: ignore[arg-type]
 
@@ -45,11 +45,12 @@ def render_history(domain: DomainName) -> Response:
         searched=domain.unicode,
         period=period,
         problem=problem,
-        found=found,
-        wording_limit=describe_wording_limit(site().previews, found.active),
-        page_link=lambda page: address(period.first, period.last, page),
-        earlier=found.earlier and address(None, found.earlier),
-        later=found.later and address(found.later, found.later + ACTIVE - timedelta(days=1)),
+        found=timeline,
+        wording_limit=describe_wording_limit(site().previews, timeline.active),
+        page_link=lambda page: history_url(period.first, period.last, page),
+        earlier=timeline.earlier and history_url(None, timeline.earlier),
+        later=timeline.later
+        and history_url(timeline.later, timeline.later + ACTIVE - timedelta(days=1)),
         checks=checks_of(state, viewer, read(read_check_events, state)),
     )
     return make_response(html, HTTPStatus.BAD_REQUEST if problem else HTTPStatus.OK)

@@ -1,4 +1,8 @@
-"""An open page asks for the ads on it that cannot be seen yet, however old they are."""
+"""Let an open page request the missing previews (texts and pictures) of its ads, however old.
+
+Previews are downloaded separately from the list of ads. A signed-in user's page contains a form
+that submits itself, so that the ads on screen are downloaded first.
+"""
 
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
@@ -15,25 +19,26 @@ from web.domain_page.watching import digest
 from web.http.visitor import current_user, require_user, services
 
 AT_ONCE = 48
-"""Ads of one request. While the page stays open, the next ones follow."""
+"""The maximum number of ads per request. More requests follow while the page stays open."""
 
 
 @dataclass(frozen=True, slots=True)
 class ReadingForm:
-    """The form that a page sends by itself."""
+    """The self-submitting form that requests previews."""
 
     ads: str
-    """The ID of an advertiser and that of its ad, in turn, with spaces between them."""
+    """Pairs of advertiser ID and ad ID, separated by spaces: "AR1 CR1 AR1 CR2"."""
 
     @property
     def id(self) -> str:
-        """Differs for other ads, so that an update sends the form again only then."""
+        """An element ID derived from the ads, so that only a changed form is resubmitted."""
         return f"read-{digest(self.ads)}"
 
 
 def is_missing(stored: StoredAd) -> bool:
-    """Return whether the card of an ad lacks something that a request would bring."""
+    """Return whether an ad's card lacks a text or picture that a download would supply."""
     content = stored.content
+    # `look`, the picture's perceptual hash, remains after the picture is deleted.
     is_pruned = content.look is not None and content.picture is None
     shows_words = stored.ad.format is AdFormat.TEXT and content.wording is not None
     if content.state is ContentState.READ:
@@ -44,25 +49,27 @@ def is_missing(stored: StoredAd) -> bool:
 def reading_form(
     page: DomainPage, shown: Sequence[StoredAd], others: Iterable[StoredAd] = ()
 ) -> ReadingForm | None:
-    """Return the form for the ads that are `shown`, then for unread `others`, if one is needed."""
-    is_asked = "HX-Request" in request.headers and page.previews.pool is Pool.INTERACTIVE
-    if current_user() is None or is_asked:
+    """Return the form for the `shown` ads, followed by `others`; None if no request is needed."""
+    is_requested = "HX-Request" in request.headers and page.previews.pool is Pool.INTERACTIVE
+    if current_user() is None or is_requested:
         return None
-    wanted = [one for one in shown if is_missing(one)]
+    wanted = [stored for stored in shown if is_missing(stored)]
     if page.backlog.words and page.backlog.is_transcribing:
-        texts = (one for one in shown if one.ad.format is AdFormat.TEXT)
-        wanted += [one for one in texts if one.content.picture and not one.content.source]
-    wanted += [one for one in others if one.content.state is ContentState.WAITING]
+        text_ads = (stored for stored in shown if stored.ad.format is AdFormat.TEXT)
+        wanted += [
+            stored for stored in text_ads if stored.content.picture and not stored.content.source
+        ]
+    wanted += [stored for stored in others if stored.content.state is ContentState.WAITING]
     if not (wanted or page.backlog.previews or page.previews.pool is Pool.BULK):
         return None
-    keys = dict.fromkeys(f"{one.ad.advertiser_id} {one.ad.creative_id}" for one in wanted)
+    keys = dict.fromkeys(f"{stored.ad.advertiser_id} {stored.ad.creative_id}" for stored in wanted)
     return ReadingForm(" ".join(list(keys)[:AT_ONCE]))
 
 
 def request_reading(domain: DomainName) -> None:
-    """Have the ads in the form read first; without any to read, the rest of the domain's."""
+    """Queue the previews of the submitted ads or, if none is needed, of the domain's other ads."""
     ids, user = request.form.get("ads", "").split(), require_user()
     ads = list(zip(ids[::2], ids[1::2], strict=False))
-    with suppress(NotAllowedNow):  # they are read later, then
+    with suppress(NotAllowedNow):  # the previews will be downloaded later instead
         if not (ads and services().content.request_ads(domain, ads, user.id)):
             services().content.request_previews(domain, user.id)

@@ -1,4 +1,9 @@
-"""The domain page and its forms: check the domain now, stop that, watch it, say who pays."""
+"""Flask views for the domain page and its forms. Most also serve the page of an advertiser.
+
+A check (`fetch`) downloads a domain's ads from Google's ad archive, and watching a domain has it
+checked regularly. A verdict says whether an advertiser is the domain's own account, a partner or
+somebody else. Forms set `g.back`, the URL to return to, which an error page also links to.
+"""
 
 from contextlib import suppress
 from http import HTTPStatus
@@ -47,7 +52,7 @@ from web.rendering.agreements import agree_as_sent
 from web.rendering.formatting import safe_path
 
 FILLS = {"HX-Retarget": "#main", "HX-Reselect": "#main", "HX-Reswap": "outerMorph"}
-"""Makes htmx change what differs in the whole page."""
+"""These headers make htmx merge the response into the whole page, not only the status bar."""
 
 blueprint = Blueprint("domains", __name__)
 blueprint.add_app_template_test(is_missing, "unread")
@@ -56,13 +61,15 @@ blueprint.add_app_template_test(is_missing, "unread")
 @blueprint.get("/domains/<domain>")
 @blueprint.get("/advertisers/<advertiser:domain>", build_only=True)  # `pages.advertiser` serves it
 def show(domain: str) -> Answer:
-    """Show a domain. One that was never checked has the same page, with status 404."""
-    name = parse_target(domain)
-    if name.name != domain or name.advertiser_id:
-        canonical = with_query(url_for("domains.show", domain=name.name))
-        return with_subdomain_note(redirect(canonical, HTTPStatus.MOVED_PERMANENTLY), domain, name)
-    selection = selection_or_problem(name, request.args, archive_today())
-    page = services().catalogue.state(name)
+    """Show a domain's page, with status 404 if the domain was never checked."""
+    target = parse_target(domain)
+    if target.name != domain or target.advertiser_id:
+        canonical = with_query(url_for("domains.show", domain=target.name))
+        return with_subdomain_note(
+            redirect(canonical, HTTPStatus.MOVED_PERMANENTLY), domain, target
+        )
+    selection = selection_or_problem(target, request.args, archive_today())
+    page = services().catalogue.state(target)
     status = HTTPStatus.OK if page.known else HTTPStatus.NOT_FOUND
     status = HTTPStatus.BAD_REQUEST if selection.problem else status
     return make_response(render.render_page(page, selection), status)
@@ -71,23 +78,26 @@ def show(domain: str) -> Answer:
 @blueprint.get("/domains/<domain>/progress")
 @blueprint.get("/advertisers/<advertiser:domain>/progress")
 def progress(domain: str) -> Answer:
-    """Return what is outdated on an open page: all of it, its bar, or nothing."""
-    name, sent = target_of(domain), request.args
-    shared: SharedProgress = current_app.extensions["ppcfetch.progress"]
-    page = shared(name)
+    """Respond to a poll with whatever has changed: the whole page, the status bar, or nothing.
+
+    The arguments `content` and `version` are hashes of what the browser currently shows.
+    """
+    target, args = target_of(domain), request.args
+    read_progress: SharedProgress = current_app.extensions["ppcfetch.progress"]
+    page = read_progress(target)
     if not page.known:
-        raise NotFound(f"nobody has looked up {name} yet")
-    view = dict(parse_qsl(sent.get("view", "")))
-    selection = selection_of_page(name, view, archive_day(page.now))
-    if "content" in sent:
-        is_outdated = sent["content"] != content_of(page)
+        raise NotFound(f"nobody has looked up {target} yet")
+    page_args = dict(parse_qsl(args.get("view", "")))
+    selection = selection_of_page(target, page_args, archive_day(page.now))
+    if "content" in args:
+        is_outdated = args["content"] != content_of(page)
     else:
-        is_outdated = sent.get("shown", 0, type=int) == 0 < page.ads
+        is_outdated = args.get("shown", 0, type=int) == 0 < page.ads
     if is_outdated:
         return make_response(render.render_update(selection), HTTPStatus.OK, FILLS)
-    has_asked = "asked" in sent
-    every = interval_of(page, has_asked=has_asked)
-    if sent.get("version") == version_of(page) and sent.get("every") == str(every):
+    has_asked = "asked" in args
+    interval = interval_of(page, has_asked=has_asked)
+    if args.get("version") == version_of(page) and args.get("every") == str(interval):
         return make_response("", HTTPStatus.NO_CONTENT)
     return make_response(render.render_bar(page, selection, has_asked=has_asked))
 
@@ -109,18 +119,19 @@ def list_ads(domain: str) -> Answer:
 @blueprint.get("/domains/<domain>/ads.<any(csv, jsonl):file_format>")
 @blueprint.get("/advertisers/<advertiser:domain>/ads.<any(csv, jsonl):file_format>")
 def download(domain: str, file_format: str) -> Answer:
-    """Return all ads of a domain, or those chosen, as a file."""
+    """Return the domain's ads that match the URL's filters as a file."""
     return download_ads(target_of(domain), FileFormat(file_format))
 
 
 @blueprint.post("/domains/<domain>/refresh")
 @blueprint.post("/advertisers/<advertiser:domain>/refresh")
 def refresh(domain: str) -> Answer:
-    """Request a fetch, or add the person to those who requested the active one."""
+    """Start a check, or add the user to the requesters of the active check."""
     name = target_of(domain)
     g.back = url_for("domains.show", domain=name.name)
     with suppress(AlreadyFresh):  # it was checked while the page was open: show the result
-        # On an outdated page, another button must not pass for "Read all".
+        # "Read all" agrees to a cost. Another button on an outdated page must not be mistaken for
+        # it.
         consent = {"yes": True, "no": False}.get(request.form.get("read_all", ""))
         request_check(name, require_user(), gives_consent=consent, is_visit="visit" in request.form)
     response = redirect(g.back, HTTPStatus.SEE_OTHER)
@@ -132,82 +143,82 @@ def refresh(domain: str) -> Answer:
 @blueprint.post("/domains/<domain>/previews")
 @blueprint.post("/advertisers/<advertiser:domain>/previews")
 def read_previews(domain: str) -> Answer:
-    """Have texts and pictures read now, for a person who has the page open."""
+    """Prioritise the download of ad texts and pictures for a user who has the page open."""
     request_reading(target_of(domain))
     return make_response("")
 
 
 @blueprint.post("/domains/<domain>/placements")
 def look_up_placements(domain: str) -> Answer:
-    """Have the platforms of the newest ads looked up, or some countries."""
+    """Queue a look-up of the platforms or countries in which the newest ads were shown."""
     return redirect(request_placements(target_of(domain)), HTTPStatus.SEE_OTHER)
 
 
-@blueprint.post("/domains/<domain>/cancel")  # its address in version 0.1
+@blueprint.post("/domains/<domain>/cancel")  # the URL in version 0.1
 @blueprint.post("/domains/<domain>/stop")
 @blueprint.post("/advertisers/<advertiser:domain>/stop")
 def stop(domain: str) -> Answer:
-    """Withdraw the person's request. Without any request left, the fetch ends.
+    """Withdraw the user's request for a check, which ends if nobody else has requested it.
 
-    Operators can also end a fetch for everyone; the form then names it, so that a second click or
-    an outdated page ends no other. In any case, what was read is kept.
+    Operators can also end a check for everyone. Their form carries the check's ID, so that a second
+    click or an outdated page cannot end another check. Downloaded ads are always kept.
     """
-    name = target_of(domain)
+    target = target_of(domain)
     user = require_user()
-    latest = services().catalogue.progress(name).latest
-    withdrawn = None
+    latest = services().catalogue.progress(target).latest
+    withdrawn_id = None
     if latest is not None:
         if user.operator and request.form.get("end") == str(latest.id):
             services().fetches.cancel(latest.id)
         elif services().requesters.withdraw(latest.id, user.id):
-            withdrawn = latest.id
-    page = url_for("domains.show", domain=name.name, withdrawn=withdrawn)
-    return redirect(page, HTTPStatus.SEE_OTHER)
+            withdrawn_id = latest.id
+    url = url_for("domains.show", domain=target.name, withdrawn=withdrawn_id)
+    return redirect(url, HTTPStatus.SEE_OTHER)
 
 
 @blueprint.get("/domains/<domain>/verdicts/<advertiser_id>")
 def ask_verdict(domain: str, advertiser_id: str) -> Answer:
-    """Ask whose account an advertiser is, for people who come from a message."""
-    name, today = target_of(domain), AsOf(archive_today())
-    chosen = [advertiser_id[:MAX_ID_LENGTH].replace("\0", "")]
+    """Show the verdict form for one advertiser. Notifications link to this page."""
+    target, today = target_of(domain), AsOf(archive_today())
+    ids = [advertiser_id[:MAX_ID_LENGTH].replace("\0", "")]
     user, read = require_user(), services().catalogue.read
-    found = read(read_payers, name, today, count=0, also=chosen, viewer=user.id)
-    if not found:
-        raise NotFound(f"{advertiser_id} does not advertise {name}")
-    page = render_template(
+    advertisers = read(read_payers, target, today, count=0, also=ids, viewer=user.id)
+    if not advertisers:
+        raise NotFound(f"{advertiser_id} does not advertise {target}")
+    html = render_template(
         "domain_page/verdict.html",
-        domain=name,
+        domain=target,
         advertiser_id=advertiser_id,
-        payer=found[0],
-        profile=read(read_profiles, chosen).get(advertiser_id),
-        name=found[0].label,
-        evidence=evidence_of(found[0], user.id),
+        payer=advertisers[0],
+        profile=read(read_profiles, ids).get(advertiser_id),
+        name=advertisers[0].label,
+        evidence=evidence_of(advertisers[0], user.id),
         verdicts=VERDICTS,
     )
-    return make_response(page)
+    return make_response(html)
 
 
 @blueprint.post("/domains/<domain>/verdicts")
 def judge(domain: str) -> Answer:
-    """Store whose account an advertiser is, or forget what the person said about it."""
-    name, user = target_of(domain), require_user()
-    g.back = url_for("domains.show", domain=name.name, _anchor="payers")
-    if "view" in request.form:  # from the table, where the next advertiser may be waiting
-        table = selection_of_page(name, dict(parse_qsl(request.form["view"])), archive_today())
+    """Save the user's verdict on an advertiser, or delete it if the form has no valid verdict."""
+    target, user = target_of(domain), require_user()
+    g.back = url_for("domains.show", domain=target.name, _anchor="payers")
+    if "view" in request.form:  # return to the table, where more advertisers may need a verdict
+        table = selection_of_page(target, dict(parse_qsl(request.form["view"])), archive_today())
         g.back = table.link("advertisers", whole=table.whole, payer_page=table.payer_page)
-    advertiser = request.form.get("advertiser", "")[:MAX_ID_LENGTH].replace("\0", "")
-    verdict = next((one for one in Verdict if one == request.form.get("verdict")), None)
+    advertiser_id = request.form.get("advertiser", "")[:MAX_ID_LENGTH].replace("\0", "")
+    verdict = next((option for option in Verdict if option == request.form.get("verdict")), None)
     if verdict is None:
-        services().verdicts.remove(name, advertiser, user.id)
+        services().verdicts.remove(target, advertiser_id, user.id)
     else:
-        services().verdicts.set(name, advertiser, verdict, user.id)
+        services().verdicts.set(target, advertiser_id, verdict, user.id)
     return redirect(g.back, HTTPStatus.SEE_OTHER)
 
 
 @blueprint.post("/domains/<domain>/watch")
 @blueprint.post("/advertisers/<advertiser:domain>/watch")
 def watch(domain: str) -> Answer:
-    """Add the domain to the person's list, as a client unless the form says that it is a rival."""
+    """Start watching the domain, as the user's client unless the form says that it is a rival."""
     name = target_of(domain)
     g.back = url_for("domains.show", domain=name.name)
     services().watches.add(require_user().id, name, sent_role() if "role" in request.form else None)
@@ -218,8 +229,8 @@ def watch(domain: str) -> Answer:
 @blueprint.post("/domains/<domain>/unwatch")
 @blueprint.post("/advertisers/<advertiser:domain>/unwatch")
 def unwatch(domain: str) -> Answer:
-    """Remove the domain from the person's list, and return to the page with the button."""
-    name = target_of(domain)
-    services().watches.remove(require_user().id, name)
-    page = safe_path(request.form.get("next"), url_for("domains.show", domain=name.name))
-    return redirect(page, HTTPStatus.SEE_OTHER)
+    """Stop watching the domain, and return to the page that had the button."""
+    target = target_of(domain)
+    services().watches.remove(require_user().id, target)
+    url = safe_path(request.form.get("next"), url_for("domains.show", domain=target.name))
+    return redirect(url, HTTPStatus.SEE_OTHER)

@@ -1,6 +1,7 @@
-"""How open pages learn what a check has found: small answers, less and less often.
+"""Support polling by open domain pages while a check downloads the domain's ads.
 
-Many people may watch the same domain. It is read at most once in a moment, however many ask.
+Pages send hashes of what they show, which keeps responses small, and poll less often as the check
+gets older. Simultaneous polls for the same domain share one database read.
 """
 
 import threading
@@ -16,27 +17,27 @@ from ppcfetch.pool import Pool
 from web.domain_page.cache import data_version
 
 MOMENT = 0.1
-"""Seconds for which an answer is used again."""
+"""How many seconds a database read is reused for."""
 MOST_DOMAINS = 1_000
 LOCKS = 64
-"""Enough that hardly any two domains wait for each other."""
+"""Domains are hashed onto this many locks, so that they rarely wait for each other."""
 
 FIRST_ADS = ((3, 0.15), (10, 0.5), (60, 1), (600, 2))
-"""Up to this age of a check in seconds, a page without ads asks again after this many seconds."""
+"""Pairs of (maximum age of the check, poll interval) in seconds, for a page without ads yet."""
 MORE_ADS = ((10, 1), (60, 2), (600, 5))
 SELDOM = 15
 READING = 2
-"""Seconds between updates while ads are read for somebody."""
+"""The longest poll interval, in seconds, while a user waits for ad texts and pictures."""
 
 
 def update_interval(age: timedelta, *, has_ads: bool) -> float:
-    """Return the seconds between two updates: the longer a check runs, the more."""
+    """Return the poll interval in seconds, which grows with the check's `age`."""
     steps = MORE_ADS if has_ads else FIRST_ADS
-    return next((every for most, every in steps if age.total_seconds() < most), SELDOM)
+    return next((interval for max_age, interval in steps if age.total_seconds() < max_age), SELDOM)
 
 
 def version_of(page: DomainPage) -> str:
-    """Return a short text that changes when an open page has something new to show."""
+    """Return a hash of the progress that the page's status bar shows."""
     latest, waiting = page.latest, page.waiting
     facts = (
         page.ads,
@@ -51,25 +52,27 @@ def version_of(page: DomainPage) -> str:
 
 
 def content_of(page: DomainPage) -> str:
-    """Return a short text that changes when more than the bar of an open page is outdated."""
-    reading = page.previews.pool, page.previews.is_looking_up
-    return digest((data_version(page), *reading, bool(page.backlog)))
+    """Return a hash that changes when more than the status bar needs updating."""
+    preview_state = page.previews.pool, page.previews.is_looking_up
+    return digest((data_version(page), *preview_state, bool(page.backlog)))
 
 
 def interval_of(page: DomainPage, *, has_asked: bool = False) -> float:
-    """Return the seconds until an open page asks again; it may have asked for ads to be read."""
-    begun = page.promoted_at or (page.latest.asked_at if page.latest else page.now)
-    every = update_interval(page.now - begun, has_ads=page.ads > 0)
-    return min(every, READING) if has_asked or page.previews.pool is Pool.INTERACTIVE else every
+    """Return the seconds until the next poll. `has_asked`: the page has requested ad content."""
+    started_at = page.promoted_at or (page.latest.asked_at if page.latest else page.now)
+    interval = update_interval(page.now - started_at, has_ads=page.ads > 0)
+    return (
+        min(interval, READING) if has_asked or page.previews.pool is Pool.INTERACTIVE else interval
+    )
 
 
 def digest(facts: object) -> str:
-    """Return a short text that is equal for equal facts, in any process."""
+    """Return a short hash of a value's `repr`, which is the same in every process."""
     return blake2s(repr(facts).encode(), digest_size=6).hexdigest()
 
 
 class SharedProgress:
-    """Reads what changes on a domain's page, once for all who ask at the same time."""
+    """A very short-lived cache of each domain's progress, shared by concurrent polls."""
 
     def __init__(
         self,
@@ -82,10 +85,10 @@ class SharedProgress:
         self._pages: dict[DomainName, tuple[float, DomainPage]] = {}
 
     def __call__(self, domain: DomainName) -> DomainPage:
-        """Return the page as it was a moment ago. Raises: NotFound, DatabaseUnavailable."""
+        """Return the domain's progress, cached briefly. Raises: NotFound, DatabaseUnavailable."""
         with self._locks[hash(domain) % LOCKS]:
-            until, page = self._pages.get(domain, (0.0, None))
-            if page is None or self._now() >= until:
+            expires_at, page = self._pages.get(domain, (0.0, None))
+            if page is None or self._now() >= expires_at:
                 page = self._read(domain)
                 if len(self._pages) >= MOST_DOMAINS:
                     self._pages.clear()

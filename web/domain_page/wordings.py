@@ -1,4 +1,9 @@
-"""What the ads say, as a table, and how they look, as cards. Equal ones are shown once."""
+"""Build the two tabs of a domain page: the table of wordings and the gallery of ad cards.
+
+A wording is a text that several ads share. Equal ads form one row or card. They are grouped and
+sorted as outlines (lightweight records), and only the visible groups are fully loaded. When an open
+page is updated, `kept` lists the ad IDs on screen, whose rows and cards stay in position.
+"""
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -33,161 +38,167 @@ from web.rendering.formatting import ad_text
 SHORT = 5
 SHORT_CARDS = 9
 MOST = 60
-"""The most rows or cards, even if all are wanted."""
+"""The maximum number of rows or cards, even in an expanded section."""
 LONG_AGO = datetime(1970, 1, 1, tzinfo=UTC)
-_Rank = Callable[[Alike], tuple[bool, bool, int | datetime]]
+_SortKey = Callable[[Alike], tuple[bool, bool, int | datetime]]
 _MEASURES: Mapping[Order, tuple[Callable[[Alike], int | datetime | None], int | datetime]] = {
     Order.LONGEST: (longest, 0),
     Order.NEWEST: (earliest, LONG_AGO),
 }
+"""For each sort order: the function that gives a group's value, and the default if it has none."""
 
 
 @dataclass(frozen=True, slots=True)
 class WordingRow:
-    """One wording, and how it differs from the one before."""
+    """A table row: ads with one wording, and their headline as a diff against its predecessor."""
 
     same: SameAds
     words: Sequence[Change]
     place: str | None = None
+    """The landing page."""
     key: str = ""
 
 
 @dataclass(frozen=True, slots=True)
 class Wordings:
-    """The rows that are shown, and how many there are."""
+    """The visible rows, and the total `count` of wordings."""
 
     rows: Sequence[WordingRow]
     count: int
     basis: str = ""
-    """Of how many ads the words are known."""
+    """A note such as "Words known for 20 of 50 ads"."""
     is_sorted: bool = True
     most: int = MOST
 
 
 @dataclass(frozen=True, slots=True)
 class Cards:
-    """The cards that are shown, and how many there are."""
+    """The visible cards, and the total `count` of cards."""
 
     cards: Sequence[SameAds]
     count: int
     most: int = MOST
-    """How many can be shown."""
+    """The maximum number of cards in the expanded gallery."""
     keys: Sequence[str] = ()
-    """The ID by which each card keeps its place; empty for one that has nothing to show."""
+    """The ID that keeps each card in position; empty for a card without text or picture."""
     is_sorted: bool = True
     newest: Sequence[datetime | None] = ()
-    """For each card, the later start of its newest ad, if the cards are in that order."""
+    """If sorted newest first: when each card's newest ad began, or None if all began on one day."""
 
     @property
     def are_read(self) -> bool:
-        """Whether the words of some of them were read from pictures."""
+        """Whether the text of any card was read from a picture by OCR."""
         return any(same.content.source is Source.PICTURE for same in self.cards)
 
 
 def wordings_of(page: DomainPage, selection: Selection, kept: Sequence[str] = ()) -> Wordings:
-    """Return the wordings of the chosen ads; those with the `kept` IDs stay in these places."""
-    chosen = by_wording(page.choice.outlines)
-    short = MOST if selection.whole is Section.WORDINGS else SHORT
-    shown, is_sorted = _first(chosen, _ranking_for(page, selection), short, kept)
-    whole, day = with_faces(page, shown), selection.query.on or date.max
-    before: Mapping[int, str] = {}
-    # Only an amount can have changed, so most pages need not ask.
-    if any(letter.isdigit() for one in whole for letter in _headline(one)):
-        before = services().catalogue.read(read_earlier_headlines, page.domain, whole, day)
+    """Return the table of wordings for the ads that match the filters."""
+    groups = by_wording(page.choice.outlines)
+    limit = MOST if selection.whole is Section.WORDINGS else SHORT
+    visible, is_sorted = _top_groups(groups, _page_sort_key(page, selection), limit, kept)
+    loaded, day = with_faces(page, visible), selection.query.on or date.max
+    earlier_headlines: Mapping[int, str] = {}
+    # Only changed amounts are shown as a diff, so skip the query if no headline has a digit.
+    if any(char.isdigit() for group in loaded for char in _headline(group)):
+        earlier_headlines = services().catalogue.read(
+            read_earlier_headlines, page.domain, loaded, day
+        )
     rows = [
-        replace(_row(one, before.get(place)), key=_key(one, kept))
-        for place, one in enumerate(whole)
+        replace(_build_row(group, earlier_headlines.get(index)), key=_stable_id(group, kept))
+        for index, group in enumerate(loaded)
     ]
-    return Wordings(rows, len(chosen), _basis(page, selection), is_sorted)
+    return Wordings(rows, len(groups), _coverage_note(page, selection), is_sorted)
 
 
 def cards_of(page: DomainPage, selection: Selection, kept: Sequence[str] = ()) -> Cards:
-    """Return the chosen ads, equal ones as one card; those with the `kept` IDs stay in place."""
-    chosen = by_card(page.choice.outlines)
-    short = MOST if selection.whole is Section.ADS else SHORT_CARDS
+    """Return the gallery of cards for the ads that match the filters."""
+    groups = by_card(page.choice.outlines)
+    limit = MOST if selection.whole is Section.ADS else SHORT_CARDS
     is_newest_first = selection.order is Order.NEWEST
-    rank = _by_newest_copy if is_newest_first else _ranking_for(page, selection)
-    shown, is_sorted = _first(chosen, rank, short, kept)
-    cards = with_faces(page, shown)
-    keys = [_key(same, kept) for same in cards]
-    newest = list(map(_later_start, shown)) if is_newest_first else ()
-    return Cards(cards, len(chosen), keys=keys, is_sorted=is_sorted, newest=newest)
+    sort_key = _by_newest_copy if is_newest_first else _page_sort_key(page, selection)
+    visible, is_sorted = _top_groups(groups, sort_key, limit, kept)
+    cards = with_faces(page, visible)
+    keys = [_stable_id(card, kept) for card in cards]
+    newest = list(map(_later_start, visible)) if is_newest_first else ()
+    return Cards(cards, len(groups), keys=keys, is_sorted=is_sorted, newest=newest)
 
 
 def _newest_start(ads: Alike) -> datetime | None:
-    return max(filter(None, (one.newest_start or one.first_shown for one in ads)), default=None)
+    return max(filter(None, (ad.newest_start or ad.first_shown for ad in ads)), default=None)
 
 
 def _later_start(ads: Alike) -> datetime | None:
-    """Return when the newest of some ads began, unless all of them began on that day."""
+    """Return when a group's newest ad began, or None if all its ads began on the same day."""
     first, newest = earliest(ads), _newest_start(ads)
     return None if first and newest and archive_day(first) == archive_day(newest) else newest
 
 
 def _by_newest_copy(ads: Alike) -> tuple[bool, bool, datetime]:
-    return _is_visible(ads), True, _newest_start(ads) or LONG_AGO
+    return _has_content(ads), True, _newest_start(ads) or LONG_AGO
 
 
-def _is_visible(ads: Alike) -> bool:
-    return ads[0].wording is not None or any(one.has_picture for one in ads)
+def _has_content(ads: Alike) -> bool:
+    return ads[0].wording is not None or any(ad.has_picture for ad in ads)
 
 
-def _first(
-    groups: Sequence[Alike], rank: _Rank, count: int, kept: Sequence[str]
+def _top_groups(
+    groups: Sequence[Alike], sort_key: _SortKey, count: int, kept: Sequence[str]
 ) -> tuple[Sequence[Alike], bool]:
-    """Return the groups that are shown, and whether they are in order despite the kept places."""
-    ranked = sorted(groups, key=rank, reverse=True)
-    shown = in_place(ranked, kept, lambda ads: (key for one in ads for key in one.ids))[:count]
-    return shown, shown == ranked[:count]
+    """Return the top `count` groups, and whether they are still sorted despite `kept`."""
+    ranked = sorted(groups, key=sort_key, reverse=True)
+    visible = in_place(ranked, kept, lambda ads: (key for ad in ads for key in ad.ids))[:count]
+    return visible, visible == ranked[:count]
 
 
-def _key(same: SameAds, kept: Sequence[str]) -> str:
-    if same.content.picture is None and same.content.wording is None:
+def _stable_id(group: SameAds, kept: Sequence[str]) -> str:
+    """Return the ad ID that identifies a group, preferring an ID that the browser already has."""
+    if group.content.picture is None and group.content.wording is None:
         return ""
-    ids = set(same.ids) if kept else set()
-    return next((key for key in kept if key in ids), same.face.ad.creative_id)
+    ids = set(group.ids) if kept else set()
+    return next((ad_id for ad_id in kept if ad_id in ids), group.face.ad.creative_id)
 
 
-def _basis(page: DomainPage, selection: Selection) -> str:
-    """Return which ads the wordings are counted over."""
-    choice, ads = page.choice, count_of(page, selection)
-    if choice.is_cut:
-        counted = _("Counted over the {} most recently shown with known words, of {}.")
-        return counted.format(number(choice.with_words), count_ads(ads))
-    known = _("Words known for {} of {}.").format(number(choice.with_words), count_ads(ads))
+def _coverage_note(page: DomainPage, selection: Selection) -> str:
+    """Say for how many of the matching ads the text is known."""
+    matches, ads = page.choice, count_of(page, selection)
+    if matches.is_cut:
+        template = _("Counted over the {} most recently shown with known words, of {}.")
+        return template.format(number(matches.with_words), count_ads(ads))
+    note = _("Words known for {} of {}.").format(number(matches.with_words), count_ads(ads))
     waiting = ContentState.WAITING
-    unread = ads - sum(len(one.ids) for one in choice.outlines if one.state != waiting)
+    unread = ads - sum(len(outline.ids) for outline in matches.outlines if outline.state != waiting)
     if page.backlog.words and not page.backlog:
-        known += " " + _("Nothing is reading the words in pictures at the moment.")
-    if unread <= 0 or page.backlog:  # The page counts what is still to be read in its bar.
-        return known
-    return f"{known} " + plural(unread, "{} has no preview yet.", "{} have no preview yet.")
+        note += " " + _("Nothing is reading the words in pictures at the moment.")
+    if unread <= 0 or page.backlog:  # The status bar already counts pending downloads.
+        return note
+    return f"{note} " + plural(unread, "{} has no preview yet.", "{} have no preview yet.")
 
 
-def _ranking_for(page: DomainPage, selection: Selection) -> _Rank:
-    """Return the order of a page. Of active ads, ended ones are not the longest running."""
+def _page_sort_key(page: DomainPage, selection: Selection) -> _SortKey:
+    """Return the page's sort key. Among active ads, "longest running" ranks ended ads lower."""
     wants_running = selection.order is Order.LONGEST and selection.query.shown is Shown.ACTIVE
-    return _ranking(selection.order, page.as_of if wants_running else None)
+    return _sort_key(selection.order, page.as_of if wants_running else None)
 
 
-def _ranking(order: Order, running_on: AsOf | None = None) -> _Rank:
-    measure, unknown = _MEASURES.get(order, (latest, LONG_AGO))
+def _sort_key(order: Order, running_on: AsOf | None = None) -> _SortKey:
+    """Return a key for a descending sort: has content, has not ended, value for `order`."""
+    measure, default = _MEASURES.get(order, (latest, LONG_AGO))
 
     def rank(ads: Alike) -> tuple[bool, bool, int | datetime]:
         has_ended = running_on and running_on.has_ended(latest(ads))
-        return _is_visible(ads), not has_ended, measure(ads) or unknown
+        return _has_content(ads), not has_ended, measure(ads) or default
 
     return rank
 
 
-def _row(same: SameAds, before: str | None) -> WordingRow:
-    now = _headline(same)
-    place = next(filter(None, map(landing_page, same.ads)), None)
-    if before is None:
-        return WordingRow(same, [Change(now, was=True, now=True)], place)
-    return WordingRow(same, tuple(changes(ad_text(before), now)), place)
+def _build_row(group: SameAds, earlier_headline: str | None) -> WordingRow:
+    headline = _headline(group)
+    landing = next(filter(None, map(landing_page, group.ads)), None)
+    if earlier_headline is None:
+        return WordingRow(group, [Change(headline, was=True, now=True)], landing)
+    return WordingRow(group, tuple(changes(ad_text(earlier_headline), headline)), landing)
 
 
-def _headline(same: SameAds) -> str:
-    words = same.content.words
+def _headline(group: SameAds) -> str:
+    words = group.content.words
     return ad_text(words.headline) or ad_text(words.description)

@@ -1,6 +1,6 @@
-"""The pages that belong to no other subject. Start at `home`."""
+"""The site's standalone pages, such as the start page (`home`), an ad's page and the sitemap."""
 
 from flask import Blueprint
 
 blueprint = Blueprint("pages", __name__)
-"""Search and feeds use it too, since their endpoints were released as `pages.…`."""
+"""Search and feeds use this blueprint too, because their endpoints were released as `pages.…`."""

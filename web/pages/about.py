@@ -1,4 +1,4 @@
-"""What people should know about the data and about this site."""
+"""The page that explains the site's data. It also works while the database is down."""
 
 from contextlib import suppress
 
@@ -15,17 +15,17 @@ from web.pages import blueprint
 @blueprint.get("/about/data")
 def about() -> str:
     """Explain where the data comes from and what is missing."""
-    verified = transcriber = None
-    awaited: dict[str, int] = {}
+    verification = transcriber = None
+    missing_ocr_models: dict[str, int] = {}
     with suppress(DatabaseUnavailable):
-        verified = services().catalogue.read(last_verification)
+        verification = services().catalogue.read(last_verification)
         transcriber = services().catalogue.read(read_transcriber)
-        awaited = services().catalogue.read(read_awaited_models)
+        missing_ocr_models = services().catalogue.read(read_awaited_models)
     return render_template(
         "pages/about.html",
         window=site().stale_window,
-        verified=verified,
+        verified=verification,
         transcriber=transcriber,
-        awaited=awaited,
-        command=install_command(awaited),
+        awaited=missing_ocr_models,
+        command=install_command(missing_ocr_models),
     )

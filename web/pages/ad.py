@@ -1,4 +1,9 @@
-"""The page of an ad, and the forms that have its preview and its details read."""
+"""Flask views for the page of a single ad, and for the forms that download more about it.
+
+Two things are downloaded separately from Google's ad archive: an ad's preview (its text and
+picture) and its details (countries, impressions and targeting). An ad can be stored under several
+domains; `page.sightings` lists those copies and `page.newest` is the one displayed.
+"""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -67,14 +72,16 @@ def ad(advertiser_id: str, creative_id: str) -> str:
     stored = page.newest
     read, domain = services().catalogue.read, stored.domain.name
     backlog = read(read_backlog, [domain]) if page.awaits_content else Backlog()
-    waiting = "outage" if backlog.outage else "resting" if backlog.resumes_at else "preview"
-    stage = "words" if page.lacks_words else waiting
+    # `stage` names what the page is polling for: OCR ("words"), the preview, or the end of an
+    # archive outage or cooldown ("resting").
+    download_stage = "outage" if backlog.outage else "resting" if backlog.resumes_at else "preview"
+    stage = "words" if page.lacks_words else download_stage
     if (
         page.awaits_content
         and "HX-Request" in request.headers
         and request.args.get("stage") == stage
     ):
-        abort(make_response("", HTTPStatus.NO_CONTENT))  # the open page is still right
+        abort(make_response("", HTTPStatus.NO_CONTENT))  # nothing has changed since the last poll
     is_unlisted = read(is_any_unlisted, [sighting.domain.name for sighting in page.sightings])
     if not may_browse():
         page = replace(page, sightings=[] if stored.domain.advertiser_id else [stored])
@@ -82,7 +89,7 @@ def ad(advertiser_id: str, creative_id: str) -> str:
         "pages/ad.html",
         page=page,
         stored=stored,
-        before=_before(page, request.args.get("before", "")),
+        before=_compared_ad(page, request.args.get("before", "")),
         stage=stage,
         is_unlisted=is_unlisted,
         resumes_at=backlog.resumes_at if stage == "resting" else None,
@@ -90,16 +97,18 @@ def ad(advertiser_id: str, creative_id: str) -> str:
         was_asked="HX-Request" in request.headers,
         unfolded=MAX_EARLIER,
         title=title_of(stored),
-        offer_steps=_offer_steps(stored),
+        offer_steps=_price_histories(stored),
         kind=KINDS[stored.ad.format],
         citation=citation_of(page),
         outside=archive_ad(advertiser_id, creative_id),
-        places=_places(page.details),
-        seen_on=[name for one, name in PLATFORMS.items() if stored.content.was_shown_in(one)],
-        platforms=_platforms(page.details),
-        included=_audience(page.details, excluded=False),
-        excluded=_audience(page.details, excluded=True),
-        cards=[same for same in page.others if same.content.picture or same.content.wording][
+        places=_country_rows(page.details),
+        seen_on=[
+            name for platform, name in PLATFORMS.items() if stored.content.was_shown_in(platform)
+        ],
+        platforms=_describe_platforms(page.details),
+        included=_targeting_labels(page.details, excluded=False),
+        excluded=_targeting_labels(page.details, excluded=True),
+        cards=[group for group in page.others if group.content.picture or group.content.wording][
             :CARDS
         ],
     )
@@ -107,13 +116,13 @@ def ad(advertiser_id: str, creative_id: str) -> str:
 
 @blueprint.post("/ads/<advertiser_id>/<creative_id>/preview")
 def request_preview(advertiser_id: str, creative_id: str) -> Answer:
-    """Have the words and the picture of the ad read before all others."""
+    """Queue the download of the ad's text and picture ahead of other ads."""
     g.back = url_for("pages.ad", advertiser_id=advertiser_id, creative_id=creative_id)
     domain = services().catalogue.ad(advertiser_id, creative_id).newest.domain
     try:
         services().content.request_ads(domain, [(advertiser_id, creative_id)], require_user().id)
     except NotAllowedNow:
-        # A page that has asked by itself stays, with a button that gives the reason.
+        # An automatic htmx request fails silently. The page keeps a button, which shows the error.
         if "HX-Request" not in request.headers:
             raise
     return redirect(g.back, HTTPStatus.SEE_OTHER)
@@ -121,68 +130,78 @@ def request_preview(advertiser_id: str, creative_id: str) -> Answer:
 
 @blueprint.post("/ads/<advertiser_id>/<creative_id>/details")
 def request_details(advertiser_id: str, creative_id: str) -> Answer:
-    """Have the archive's own page of the ad read."""
+    """Queue the download of the ad's details."""
     g.back = url_for(
         "pages.ad", advertiser_id=advertiser_id, creative_id=creative_id, _anchor="details"
     )
-    advertiser, creative = (one.replace("\0", "") for one in (advertiser_id, creative_id))
+    advertiser, creative = (raw_id.replace("\0", "") for raw_id in (advertiser_id, creative_id))
     require_feature(Feature.DETAILS)
     services().content.request_details(advertiser, creative, require_user().id)
     return redirect(g.back, HTTPStatus.SEE_OTHER)
 
 
-def _before(page: AdPage, creative_id: str) -> SameAds | None:
-    """Return the ad of the same advertiser that a row of news compares this ad with."""
+def _compared_ad(page: AdPage, creative_id: str) -> SameAds | None:
+    """Return the advertiser's ad that a news link names for comparison, in `?before=`."""
     if not (creative_id.isascii() and creative_id.isalnum()):
         return None
-    payer = page.newest.ad.advertiser_id
-    keys = [(one.domain.name, payer, creative_id) for one in (page.newest, *page.sightings)]
-    found = services().catalogue.read(read_ads_by_key, keys)
-    return next((SameAds((one,)) for one in found.values()), None)
+    advertiser_id = page.newest.ad.advertiser_id
+    keys = [
+        (copy.domain.name, advertiser_id, creative_id) for copy in (page.newest, *page.sightings)
+    ]
+    ads_by_key = services().catalogue.read(read_ads_by_key, keys)
+    return next((SameAds((stored,)) for stored in ads_by_key.values()), None)
 
 
 def title_of(stored: StoredAd) -> str:
-    """Return what an ad is called: its first words, or what it is and whose."""
-    words, found = stored.content.words, stored.ad
-    name = plain(found.advertiser_name) or found.advertiser_id
-    said = ad_text(words.headline or words.description, 100)
-    return said or _("{} by {}").format(KINDS[found.format], name)
+    """Return the ad's headline or description, or else a title like "Text ad by Oak Ltd"."""
+    words, creative = stored.content.words, stored.ad
+    name = plain(creative.advertiser_name) or creative.advertiser_id
+    excerpt = ad_text(words.headline or words.description, 100)
+    return excerpt or _("{} by {}").format(KINDS[creative.format], name)
 
 
 def citation_of(page: AdPage) -> str:
-    """Return what to write below the ad in a report: who, where, when, and how we know."""
+    """Return a citation to paste into a report: text, advertiser, dates, source and URL."""
     stored = page.newest
-    found, checked = stored.ad, page.checks.get(stored.last_fetch_id)
-    said = ad_text(stored.content.words.headline or stored.content.words.description, 200)
-    whose = (_("{} by {}.") if stored.domain.advertiser_id else _("{} by {} for {}.")).format(
-        KINDS[found.format], plain(found.advertiser_name) or found.advertiser_id, stored.domain
+    creative, checked_at = stored.ad, page.checks.get(stored.last_fetch_id)
+    excerpt = ad_text(stored.content.words.headline or stored.content.words.description, 200)
+    attribution = (_("{} by {}.") if stored.domain.advertiser_id else _("{} by {} for {}.")).format(
+        KINDS[creative.format],
+        plain(creative.advertiser_name) or creative.advertiser_id,
+        stored.domain,
     )
     parts = [
-        f"“{said}”." if said else "",
-        with_one_full_stop(whose),
-        _shown(found),
+        f"“{excerpt}”." if excerpt else "",
+        with_one_full_stop(attribution),
+        _describe_dates(creative),
         _("Words read from its picture.") if stored.content.source is Source.PICTURE else "",
-        _("Read from {} on {}.").format(archive_name(), moment(checked)) if checked else "",
+        _("Read from {} on {}.").format(archive_name(), moment(checked_at)) if checked_at else "",
         url_for(
             "pages.ad",
-            advertiser_id=found.advertiser_id,
-            creative_id=found.creative_id,
+            advertiser_id=creative.advertiser_id,
+            creative_id=creative.creative_id,
             _external=True,
         ),
     ]
     return " ".join(filter(None, parts))
 
 
-def _offer_steps(stored: StoredAd) -> Sequence[tuple[Steps, Period]]:
-    """Return how the ad's prices and discounts changed, within a year of its last day."""
-    found = stored.ad
-    last = archive_day(found.last_shown) if found.last_shown else archive_today()
-    year = Period(last - ARCHIVED, last + ARCHIVED)
-    every = services().catalogue.read(read_steps_of_ad, stored, year)
-    return [(one, Period(one.shown[1].first_day - ACTIVE, one.shown[-1].last_day)) for one in every]
+def _price_histories(stored: StoredAd) -> Sequence[tuple[Steps, Period]]:
+    """Return the history of each price or discount in the ad, with the date range to chart.
+
+    Only changes within a year of the ad's last day are included.
+    """
+    creative = stored.ad
+    last_day = archive_day(creative.last_shown) if creative.last_shown else archive_today()
+    period = Period(last_day - ARCHIVED, last_day + ARCHIVED)
+    histories = services().catalogue.read(read_steps_of_ad, stored, period)
+    return [
+        (steps, Period(steps.shown[1].first_day - ACTIVE, steps.shown[-1].last_day))
+        for steps in histories
+    ]
 
 
-def _shown(ad: Ad) -> str:
+def _describe_dates(ad: Ad) -> str:
     if not (ad.first_shown and ad.last_shown):
         return ""
     first, last = shown_day(ad.first_shown), shown_day(ad.last_shown)
@@ -192,7 +211,7 @@ def _shown(ad: Ad) -> str:
 
 
 def describe_impressions(shown: Impressions | None) -> str:
-    """Return how often an ad was shown, as far as the archive says."""
+    """Format the archive's range of impressions, such as "1,000 to 2,000" or "up to 1,000"."""
     match shown:
         case Impressions(int(lower), int(upper)):
             return _("{} to {}").format(number(lower), number(upper))
@@ -203,32 +222,33 @@ def describe_impressions(shown: Impressions | None) -> str:
     return UNKNOWN
 
 
-def _places(details: AdDetails | None) -> Sequence[Place]:
+def _country_rows(details: AdDetails | None) -> Sequence[Place]:
     countries = (details and details.countries) or {}
-    places = (
-        Place(country(code), shown, _count(shown), describe_first_day(shown))
-        for code, shown in countries.items()
+    rows = (
+        Place(country(code), exposure, _describe_exposure(exposure), describe_first_day(exposure))
+        for code, exposure in countries.items()
     )
-    return sorted(places, key=lambda place: place.name)
+    return sorted(rows, key=lambda row: row.name)
 
 
-def _count(shown: Exposure) -> str:
-    if shown.impressions is None and shown.count_due:
-        return _("due on {}").format(day(shown.count_due))
-    return describe_impressions(shown.impressions)
+def _describe_exposure(exposure: Exposure) -> str:
+    """Return the impressions in a country, or the day on which the archive will publish them."""
+    if exposure.impressions is None and exposure.count_due:
+        return _("due on {}").format(day(exposure.count_due))
+    return describe_impressions(exposure.impressions)
 
 
-def _platforms(details: AdDetails | None) -> Sequence[str]:
+def _describe_platforms(details: AdDetails | None) -> Sequence[str]:
     """Return a line for each listed platform, the most used first."""
-    listed = details.platforms if details else {}
+    impressions = details.platforms if details else {}
     lines = []
-    for platform, count in sorted(listed.items(), key=lambda one: -(one[1].lower or 0)):
-        line = _("{}: {} times") if count.is_some else _("{}: {} times, possibly never")
+    for platform, count in sorted(impressions.items(), key=lambda item: -(item[1].lower or 0)):
+        template = _("{}: {} times") if count.is_some else _("{}: {} times, possibly never")
         if count == Impressions():
-            line = _("{}: possibly never")
-        lines.append(line.format(PLATFORMS[platform], describe_impressions(count)))
+            template = _("{}: possibly never")
+        lines.append(template.format(PLATFORMS[platform], describe_impressions(count)))
     return lines
 
 
-def _audience(details: AdDetails | None, *, excluded: bool) -> Sequence[str]:
-    return [CRITERIA[one] for one in details.audience_by(excluded=excluded)] if details else ()
+def _targeting_labels(details: AdDetails | None, *, excluded: bool) -> Sequence[str]:
+    return [CRITERIA[kind] for kind in details.audience_by(excluded=excluded)] if details else ()

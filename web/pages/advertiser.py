@@ -1,4 +1,4 @@
-"""The page of an advertiser: all its ads once it was checked, and the domains that it pays for."""
+"""Flask views for an advertiser's page: its ads, once downloaded, and the domains it advertises."""
 
 from http import HTTPStatus
 
@@ -20,7 +20,7 @@ from web.pages import blueprint
 
 @blueprint.get("/advertisers/<advertiser_id>")
 def advertiser(advertiser_id: str) -> str:
-    """Show an advertiser. One that is not known has the same page, with status 404."""
+    """Show an advertiser's page, with status 404 if the advertiser is unknown."""
     target = parse_advertiser(advertiser_id)
     if target.name != advertiser_id:
         canonical = with_query(url_for("pages.advertiser", advertiser_id=target.name))
@@ -37,12 +37,15 @@ def advertiser(advertiser_id: str) -> str:
 
 @blueprint.post("/advertisers/<advertiser_id>/verdicts")
 def mark_advertiser(advertiser_id: str) -> Response:
-    """Store whose account a known advertiser is for a domain, or forget what the person said."""
-    known = services().catalogue.advertiser(parse_advertiser(advertiser_id).name).advertiser_id
-    g.back = url_for("pages.advertiser", advertiser_id=known, all="payers", _anchor="domains")
+    """Save whether the advertiser is a domain's own account, a partner or somebody else.
+
+    A form without a valid verdict deletes the user's earlier verdict.
+    """
+    known_id = services().catalogue.advertiser(parse_advertiser(advertiser_id).name).advertiser_id
+    g.back = url_for("pages.advertiser", advertiser_id=known_id, all="payers", _anchor="domains")
     domain = DomainName.parse(request.form.get("domain", ""))
     verdict = one_of(Verdict, request.form.get("verdict"))
-    services().verdicts.change(domain, known, verdict, require_user().id)
+    services().verdicts.change(domain, known_id, verdict, require_user().id)
     response = redirect(g.back, HTTPStatus.SEE_OTHER)
     leave_note(response, Note(_("Saved.")))
     return response

@@ -1,4 +1,4 @@
-"""The reference of the API, for people."""
+"""The human-readable API reference at `/api`."""
 
 from datetime import UTC, date, datetime
 
@@ -11,8 +11,8 @@ from web.http.visitor import site
 from web.pages import blueprint
 from web.rendering.formatting import with_code
 
-_ADVERTISER = "AR01234567890123456789"
-_FIRST, _LAST = date(2026, 3, 2), date(2026, 11, 29)
+_ADVERTISER_ID = "AR01234567890123456789"
+_FIRST_SHOWN, _LAST_SHOWN = date(2026, 3, 2), date(2026, 11, 29)
 _SAMPLE = Domain(
     domain="shop.example",
     checked_at=datetime(2026, 11, 30, 12, tzinfo=UTC),
@@ -25,7 +25,7 @@ _SAMPLE = Domain(
     ads=130,
     advertisers=[
         DomainAdvertiser(
-            advertiser_id=_ADVERTISER,
+            advertiser_id=_ADVERTISER_ID,
             advertiser="Shop Ltd",
             account=Verdict.OWN,
             verdict=Verdict.OWN,
@@ -33,8 +33,8 @@ _SAMPLE = Domain(
             new=5,
             gone_quiet=2,
             ads=130,
-            first_shown=_FIRST,
-            last_shown=_LAST,
+            first_shown=_FIRST_SHOWN,
+            last_shown=_LAST_SHOWN,
             reason="Name matches the domain",
         )
     ],
@@ -44,15 +44,15 @@ _SAMPLE = Domain(
             description="Free returns for 100 days.",
             landing_page="/boots",
             ads=42,
-            advertiser_ids=[_ADVERTISER],
-            first_shown=_FIRST,
-            last_shown=_LAST,
+            advertiser_ids=[_ADVERTISER_ID],
+            first_shown=_FIRST_SHOWN,
+            last_shown=_LAST_SHOWN,
             days_shown=273,
         )
     ],
     words_known=42,
 )
-"""Built from the models of the API, so that it has the same fields as a real response."""
+"""The sample response is built from the API's models, so it has the same fields as a real one."""
 
 
 @blueprint.get("/api")

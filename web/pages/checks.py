@@ -1,4 +1,8 @@
-"""The page of one check."""
+"""The Flask view for the page of one check (`Fetch`): one download of a domain's ads.
+
+A full check reads the whole listing in Google's ad archive. A short check (`is_refresh`) stops at
+the ads that are already stored, which works only if the listing is in date order.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -44,7 +48,7 @@ REASONS = {
 
 @dataclass(frozen=True, slots=True)
 class Group:
-    """Ads under one heading."""
+    """A section of the page: the new ads or the changed ads."""
 
     name: str
     heading: str
@@ -54,31 +58,31 @@ class Group:
     def cards(self) -> Sequence[SameAds]:
         """The largest groups of equal ads."""
         cards = fold_ads(self.found.ads)
-        return sorted(cards, key=lambda same: len(same.ads), reverse=True)[:CARDS]
+        return sorted(cards, key=lambda card: len(card.ads), reverse=True)[:CARDS]
 
 
 @blueprint.get("/domains/<domain>/fetches/<int:fetch_id>")
 @blueprint.get("/advertisers/<advertiser:domain>/fetches/<int:fetch_id>")
 def fetch(domain: str, fetch_id: int) -> str:
     """Show when and why a domain was checked, how that went, and what was new."""
-    name = target_of(domain)
-    page = services().catalogue.read(read_check, name, min(fetch_id, MAX_FETCH_ID))
-    found, user = page.fetch, current_user()
-    is_own = user is not None and found.is_requested_by(user.id)
-    profile = services().catalogue.read(read_profiles, [name.name]).get(name.name)
+    target = target_of(domain)
+    page = services().catalogue.read(read_check, target, min(fetch_id, MAX_FETCH_ID))
+    check, user = page.fetch, current_user()
+    is_requester = user is not None and check.is_requested_by(user.id)
+    profile = services().catalogue.read(read_profiles, [target.name]).get(target.name)
     return render_template(
         "pages/fetch.html",
-        fetch=found,
+        fetch=check,
         page=page,
-        domain=name.name,
-        title=services().catalogue.read(read_titles, [name])[name],
-        searched=name.unicode,
-        outcome=_outcome(found, services().catalogue.read(read_outcome, found)),
+        domain=target.name,
+        title=services().catalogue.read(read_titles, [target])[target],
+        searched=target.unicode,
+        outcome=_describe_outcome(check, services().catalogue.read(read_outcome, check)),
         not_covered=POLITICAL if profile and profile.is_political else None,
-        reason=_("Requested by you") if is_own else REASONS[found.reason],
-        read=_read(found),
+        reason=_("Requested by you") if is_requester else REASONS[check.reason],
+        read=_describe_download(check),
         malformed=MALFORMED,
-        total=describe_total(found.total, found),
+        total=describe_total(check.total, check),
         groups=[
             Group("new", _("New ads"), page.new),
             Group("changed", _("Changed ads"), page.changed),
@@ -86,11 +90,11 @@ def fetch(domain: str, fetch_id: int) -> str:
     )
 
 
-def _outcome(fetch: Fetch, outcome: CheckOutcome) -> str:
-    """Return how the check went, and what came of it."""
+def _describe_outcome(fetch: Fetch, outcome: CheckOutcome) -> str:
+    """Return the page's opening sentence: how the check ended and what it found."""
     if fetch.state is not FetchState.DONE:
         return OUTCOMES[fetch.state]
-    if fetch.shrunk:
+    if fetch.shrunk:  # almost all known ads were missing
         return SHRUNK
     if fetch.lost:
         return describe_loss(fetch.lost)
@@ -98,23 +102,23 @@ def _outcome(fetch: Fetch, outcome: CheckOutcome) -> str:
         ads = count_ads(fetch.found)
         return _("This was the first complete check. It found {}.").format(ads)
     since = _("the previous check, on {} (Pacific time)").format(shown_day(outcome.before))
-    if found := describe_new_ads(fetch, outcome, since):
-        return f"{found[0].upper()}{found[1:]}."
+    if phrase := describe_new_ads(fetch, outcome, since):
+        return f"{phrase[0].upper()}{phrase[1:]}."
     return _("Only a part of the ads could be compared with {}.").format(since)
 
 
-def _read(fetch: Fetch) -> str:
-    """Return how much was read, how far back, and how long that took."""
+def _describe_download(fetch: Fetch) -> str:
+    """Say how many ads and pages were downloaded, how far back, and how long that took."""
     if not fetch.pages:
         return _("nothing")
-    read = _("{} on {} of the archive").format(count_ads(fetch.found), count_pages(fetch.pages))
+    text = _("{} on {} of the archive").format(count_ads(fetch.found), count_pages(fetch.pages))
     if fetch.is_refresh and fetch.in_order:
-        read = _("{}, back to {}; older ones were already known").format(
-            read, shown_day(fetch.until)
+        text = _("{}, back to {}; older ones were already known").format(
+            text, shown_day(fetch.until)
         )
     if fetch.started_at and fetch.finished_at:
-        took = duration(fetch.finished_at - fetch.started_at)
-        read = _("{}, in {}").format(read, took)
+        elapsed = duration(fetch.finished_at - fetch.started_at)
+        text = _("{}, in {}").format(text, elapsed)
     if fetch.is_out_of_order:
-        read = _("{}; the list was out of order, so no short check was possible").format(read)
-    return read
+        text = _("{}; the list was out of order, so no short check was possible").format(text)
+    return text

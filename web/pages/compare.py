@@ -1,4 +1,8 @@
-"""Domains beside each other, the advertisers that they share, and further domains of those."""
+"""The Flask view for `/compare`, which shows several domains side by side.
+
+It also lists the advertisers ("payers") that the domains share, and suggests other domains that
+their advertisers pay for.
+"""
 
 import re
 from collections.abc import Sequence
@@ -23,13 +27,13 @@ from web.domain_page.selection import Selection, selection_from
 from web.pages import blueprint
 
 MOST = 4
-"""Domains that fit beside each other."""
+"""The maximum number of domains that fit side by side."""
 MAX_TYPED = 1_000
 RELATED = 8
 CARDS = 2
 ROWS = (_("Shown in the last 30 days"), _("Their advertisers"), _("New"), _("Gone quiet"))
-"""What the figures of a domain page are about."""
-_BETWEEN = re.compile(r"[\s,;]+")
+"""The row labels, in the order of the figures that `figures_of` returns."""
+_SEPARATOR_PATTERN = re.compile(r"[\s,;]+")
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,11 +43,11 @@ class Column:
     page: DomainPage
     selection: Selection
     figures: Sequence[Figure]
-    """Those of its own page; none without ads."""
+    """One figure per row of the table; empty if the domain has no ads."""
     formats: str
     cards: Sequence[SameAds]
     without: str
-    """The address of the comparison without it."""
+    """The URL of the comparison without this domain."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,14 +57,14 @@ class SharedPayer:
     advertiser_id: str
     name: str
     payers: Sequence[Payer | None]
-    """It as an advertiser of each domain."""
+    """The advertiser's record for each column; None for a domain that does not list it."""
 
 
 @blueprint.get("/compare")
 def compare() -> str:
     """Show up to four domains beside each other."""
-    domains, problems = _domains(request.args.get("domains", "")[:MAX_TYPED])
-    columns = [_column(domain, domains) for domain in domains]
+    domains, problems = _parse_domains(request.args.get("domains", "")[:MAX_TYPED])
+    columns = [_build_column(domain, domains) for domain in domains]
     pages = [column.page for column in columns]
     return render_template(
         "pages/compare.html",
@@ -68,77 +72,77 @@ def compare() -> str:
         rows=list(enumerate(ROWS)),
         typed=", ".join(domain.unicode for domain in domains),
         problems=problems,
-        shared=_shared(pages),
+        shared=_shared_advertisers(pages),
         twins=twins_among([payer for page in pages for payer in page.payers]),
         related=[
-            (domain, count, _address([*domains, domain]) if len(domains) < MOST else None)
-            for domain, count in _related(pages)
+            (domain, count, _compare_url([*domains, domain]) if len(domains) < MOST else None)
+            for domain, count in _related_domains(pages)
         ],
     )
 
 
-def _domains(typed: str) -> tuple[Sequence[DomainName], Sequence[str]]:
-    """Return the domains in a text, each once, and what is wrong with the others."""
+def _parse_domains(text: str) -> tuple[Sequence[DomainName], Sequence[str]]:
+    """Parse user input into (distinct domains, error messages)."""
     domains: list[DomainName] = []
     problems: list[str] = []
-    for part in filter(None, _BETWEEN.split(typed)):
+    for part in filter(None, _SEPARATOR_PATTERN.split(text)):
         try:
             domains.append(DomainName.parse(part))
-        except InvalidDomain as invalid:
-            problems.append(str(invalid))
-    found = list(dict.fromkeys(domains))
-    if len(found) > MOST:
+        except InvalidDomain as error:
+            problems.append(str(error))
+    distinct = list(dict.fromkeys(domains))
+    if len(distinct) > MOST:
         problems.append(_("You can compare at most {} domains.").format(MOST))
-    return found[:MOST], problems[:MOST]
+    return distinct[:MOST], problems[:MOST]
 
 
-def _address(domains: Sequence[DomainName]) -> str:
+def _compare_url(domains: Sequence[DomainName]) -> str:
     return url_for("pages.compare", domains=" ".join(domain.name for domain in domains))
 
 
-def _column(domain: DomainName, domains: Sequence[DomainName]) -> Column:
+def _build_column(domain: DomainName, domains: Sequence[DomainName]) -> Column:
     selection = selection_from(domain, {}, archive_today())
     page = read_domain(selection.query)
-    visible = [one for one in page.newest if one.content.picture or one.content.wording]
+    ads_with_content = [ad for ad in page.newest if ad.content.picture or ad.content.wording]
     return Column(
         page=page,
         selection=selection,
         figures=figures_of(page, selection),
-        formats=_formats(page),
-        cards=fold_ads(visible)[:CARDS],
-        without=_address([one for one in domains if one != domain]),
+        formats=_describe_formats(page),
+        cards=fold_ads(ads_with_content)[:CARDS],
+        without=_compare_url([other for other in domains if other != domain]),
     )
 
 
-def _formats(page: DomainPage) -> str:
-    """Return how many active ads there are of each format."""
-    counts = [(page.figures.get(one, Figures()).active, one) for one in AdFormat]
-    return ", ".join(f"{number(count)} {FORMATS[one]}" for count, one in counts if count)
+def _describe_formats(page: DomainPage) -> str:
+    """Describe the active ads by format, such as "12 text, 3 video"."""
+    counts = [(page.figures.get(kind, Figures()).active, kind) for kind in AdFormat]
+    return ", ".join(f"{number(count)} {FORMATS[kind]}" for count, kind in counts if count)
 
 
-def _shared(pages: Sequence[DomainPage]) -> Sequence[SharedPayer]:
-    """Return who advertises at least two of the domains, the most active first."""
-    found: dict[str, dict[DomainName, Payer]] = {}
+def _shared_advertisers(pages: Sequence[DomainPage]) -> Sequence[SharedPayer]:
+    """Return the advertisers of at least two of the domains, those with most active ads first."""
+    by_advertiser: dict[str, dict[DomainName, Payer]] = {}
     for page in pages:
-        for payer in page.payers:
-            found.setdefault(payer.advertiser_id, {})[page.domain] = payer
+        for advertiser in page.payers:
+            by_advertiser.setdefault(advertiser.advertiser_id, {})[page.domain] = advertiser
     shared = sorted(
-        (payers for payers in found.values() if len(payers) > 1),
-        key=lambda payers: -sum(payer.figures.active for payer in payers.values()),
+        (by_domain for by_domain in by_advertiser.values() if len(by_domain) > 1),
+        key=lambda by_domain: -sum(advertiser.figures.active for advertiser in by_domain.values()),
     )
     return [
         SharedPayer(
-            advertiser_id=one.advertiser_id,
-            name=one.label,
-            payers=[payers.get(page.domain) for page in pages],
+            advertiser_id=first.advertiser_id,
+            name=first.label,
+            payers=[by_domain.get(page.domain) for page in pages],
         )
-        for payers in shared
-        for one in [next(iter(payers.values()))]
+        for by_domain in shared
+        for first in [next(iter(by_domain.values()))]
     ]
 
 
-def _related(pages: Sequence[DomainPage]) -> Sequence[tuple[DomainName, int]]:
-    """Return other domains of the same advertisers, with how many of them they share."""
+def _related_domains(pages: Sequence[DomainPage]) -> Sequence[tuple[DomainName, int]]:
+    """Return other domains of the same advertisers, each with the number of shared advertisers."""
     payers = {payer.advertiser_id: payer for page in pages for payer in page.payers}
     compared = {page.domain for page in pages}
     ranked = rank_other_domains(payers.values())

@@ -1,4 +1,4 @@
-"""The start page: useful before anything is typed."""
+"""The Flask view for the start page. `site().invented` means a demo with emulated ads."""
 
 from functools import partial
 
@@ -19,15 +19,15 @@ from web.http.visitor import current_user, may_browse, services, site
 from web.inbox.rivals import read_busiest_rows
 from web.pages import blueprint
 
-_BUSIEST = 6
-_RECENT = 6
+_MAX_BUSIEST = 6
+_MAX_RECENT = 6
 
 
 @blueprint.get("/")
 def home() -> str:
-    """Show the search field with the person's inbox, or with domains to browse."""
+    """Show the search field with a signed-in user's inbox, or else with domains to browse."""
     if current_user():
-        return str(current_app.view_functions["watch_list.show"]())  # within its rate limit
+        return str(current_app.view_functions["watch_list.show"]())  # with that view's rate limit
     catalogue, examples = services().catalogue, site().examples
     render = partial(
         render_template,
@@ -38,21 +38,21 @@ def home() -> str:
         return render(demo_email=None)
     now = catalogue.read(read_now)
     today = archive_day(now)
-    busiest = catalogue.read(read_busiest_listed, _BUSIEST, today)
+    busiest = catalogue.read(read_busiest_listed, _MAX_BUSIEST, today)
     return render(
         busiest=read_busiest_rows(busiest, None, today),
-        recent=catalogue.read(read_recently_checked, _RECENT),
+        recent=catalogue.read(read_recently_checked, _MAX_RECENT),
         now=now,
         counts=catalogue.counts(),
         demo_email=DEMO_EMAIL if site().invented and _has_demo_list() else None,
-        is_filling=site().invented and _is_demo_filling(),
+        is_filling=site().invented and _is_demo_loading(),
     )
 
 
-def _is_demo_filling() -> bool:
-    """Return whether the demo's rows still wait for their counts or the previews of their ads.
+def _is_demo_loading() -> bool:
+    """Return whether the demo's domains still lack ad counts, or texts and pictures of ads.
 
-    Words in pictures are not awaited, because OCR may take long or be off.
+    Text inside pictures is not awaited, because OCR may be slow or disabled.
     """
     read, domains = services().catalogue.read, {*DEMO_RIVALS, *site().examples}
     return read(awaits_count, domains) or read(read_backlog, domains).previews > 0

@@ -1,4 +1,4 @@
-"""Pages about this site: whether it works, what it stores about people, and who to write to."""
+"""Flask views for the site's status, privacy, removal and terms pages."""
 
 from flask import render_template
 
@@ -12,15 +12,19 @@ from web.pages import blueprint
 @blueprint.get("/status")
 def status() -> str:
     """Say whether domains are being checked as usual."""
-    found = services().catalogue.read(read_status)
+    site_status = services().catalogue.read(read_status)
     backlog = describe(services().catalogue.read(read_backlog))
     return render_template(
-        "pages/status.html", status=found, backlog=backlog, sentence=sentence_of(found), most=MOST
+        "pages/status.html",
+        status=site_status,
+        backlog=backlog,
+        sentence=sentence_of(site_status),
+        most=MOST,
     )
 
 
 def sentence_of(status: PublicStatus) -> str:
-    """Return how checks are doing."""
+    """Summarise whether checks (downloads of ads) work. A look-up is a check that a user awaits."""
     if status.is_only_bulk_paused and not status.look_ups_wait:
         return _("Lists and scheduled checks are paused; look-ups still run.")
     if status.pauses:

@@ -1,4 +1,4 @@
-"""Pictures of ads, served from our own host, so that nobody else learns who looks at them."""
+"""Serve ad pictures from our own host, so that no third party learns who views them."""
 
 import re
 
@@ -9,7 +9,7 @@ from web.http.responses import YEAR_SECONDS
 from web.http.visitor import services
 
 FOREVER = f"public, max-age={YEAR_SECONDS}, immutable"
-_HASH = re.compile(r"[0-9a-f]{64}")
+_HASH_PATTERN = re.compile(r"[0-9a-f]{64}")
 
 blueprint = Blueprint("pictures", __name__)
 
@@ -17,12 +17,12 @@ blueprint = Blueprint("pictures", __name__)
 @blueprint.get("/pictures/<name>.webp")
 def show(name: str) -> Response:
     """Send a picture. Its name is a hash of its content, so browsers may keep it forever."""
-    if not _HASH.fullmatch(name):
+    if not _HASH_PATTERN.fullmatch(name):
         raise NotFound("there is no such picture")
     body = services().catalogue.picture(bytes.fromhex(name))
     return Response(body, mimetype="image/webp", headers={"Cache-Control": FOREVER})
 
 
 def picture_address(digest: bytes) -> str:
-    """Return the address of a stored picture."""
+    """Return the URL of the stored picture with this content hash."""
     return url_for("pictures.show", name=digest.hex())

@@ -1,4 +1,4 @@
-"""What robots and browsers ask for without being told."""
+"""Flask views for `robots.txt`, the sitemap and the favicon."""
 
 from http import HTTPStatus
 
@@ -29,7 +29,7 @@ CLOSED = """\
 User-agent: *
 Disallow: /
 """
-"""For a site whose pages can only be read by people who are signed in."""
+"""The `robots.txt` of a site that only signed-in users may read."""
 SITEMAP = """\
 <?xml version="1.0" encoding="UTF-8"?>
 <urlset xmlns="http://www.sitemaps.org/schemas/sitemap/0.9">
@@ -37,16 +37,15 @@ SITEMAP = """\
 """
 _SITEMAP_INDEX = SITEMAP.replace("urlset", "sitemapindex")
 DOMAINS = 50_000
-"""The most domains in one file of the sitemap, which is all that the protocol allows.
+"""The maximum number of domains per sitemap file, which is the protocol's limit.
 
 A file is named after the domain that precedes it, so new domains rename all files but the first.
-Any earlier name still answers.
-"""
+The earlier names keep working."""
 
 
 @blueprint.get("/robots.txt")
 def robots() -> Response:
-    """Ask robots to skip pages that are useless to them. Nothing depends on it."""
+    """Ask crawlers to skip pages that are useless to them. Nothing relies on their obeying."""
     text = (CLOSED if site().signed_in_only else ROBOTS).replace(": /", f": {site().prefix}/")
     if site().public and not site().signed_in_only:
         text += f"Sitemap: {url_for('pages.sitemap', _external=True)}\n"
@@ -55,7 +54,7 @@ def robots() -> Response:
 
 @blueprint.get("/sitemap.xml")
 def sitemap() -> Response:
-    """List all domains with ads for search engines, or the files that do if one is too small."""
+    """Return the sitemap of all domains with ads, or an index if it needs several files."""
     breaks = services().catalogue.read(read_page_breaks, DOMAINS)
     if not breaks:
         return _sitemap_file()
@@ -64,11 +63,11 @@ def sitemap() -> Response:
     return Response(_SITEMAP_INDEX.format("".join(lines)), mimetype="application/xml")
 
 
-# Not in a folder, because a sitemap may only list addresses below its own.
+# These files are at the root, because a sitemap may only list URLs below its own folder.
 @blueprint.get("/sitemap-first.xml", endpoint="sitemap_file")
 @blueprint.get("/sitemap-after-<after>.xml", endpoint="sitemap_file")
 def _sitemap_file(after: str = "") -> Response:
-    """List the domains that follow a name, and when each was checked."""
+    """List the domains whose names sort after `after`, with the date of each one's last update."""
     domains = services().catalogue.read(read_by_name, DOMAINS, after.replace("\0", ""))
     index = url_for("pages.domain_index", _external=True)
     lines = []
@@ -80,5 +79,5 @@ def _sitemap_file(after: str = "") -> Response:
 
 @blueprint.get("/favicon.ico")
 def favicon() -> Answer:
-    """Redirect browsers that guess the icon's address."""
+    """Redirect browsers that guess the icon's URL."""
     return redirect(static("favicon.svg"), HTTPStatus.FOUND)

@@ -1,1 +1,1 @@
-"""How names, times and links appear on pages. Start at `template_globals`."""
+"""Template helpers for names, times, links, costs and charts. Start at `template_globals`."""

@@ -1,8 +1,8 @@
-"""The shapes of the chart of running ads, which `parts/activity.html` draws.
+"""Compute the geometry of the chart of running ads per day, which `parts/activity.html` draws.
 
-Horizontal positions are percentages and vertical ones pixels, so the chart fits any width without
-a script and without stretching its text. Each label knows the least width at which it has room,
-and `chart.css` hides it in a narrower chart.
+Horizontal positions are percentages and vertical ones pixels, so the chart fits any width without a
+script and without stretching its text. Each label carries the minimum chart width at which it fits,
+and `chart.css` hides it in a narrower chart. `web.rendering.facts` supplies the data.
 """
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -21,16 +21,16 @@ from ppcfetch.words import LOCALE, number
 
 _DAY = timedelta(days=1)
 _NEAR = timedelta(weeks=4)
-_FEW_WEEKS = timedelta(weeks=8)
-_STACK = (AdFormat.TEXT, AdFormat.IMAGE, AdFormat.VIDEO, AdFormat.UNKNOWN)
-_MOST_OF_A_YEAR = 300
-_WIDTH, _LABEL_WIDTH, _MONTH_WIDTH, _YEAR_FITS = 100, 12, 4, 86
-"""In per cent of the chart."""
-_ROOMS = (180, 260, 340, 460, 640)
-"""Widths of the plotted area in pixels, from which more labels appear. `chart.css` repeats them."""
-_LETTER, _DOT, _MARGIN = 8, 12, 8
-"""In pixels: a letter of a wide font, the room on each side of a mark, and that beside the plot."""
-_LONG_NUMBER = 10_000
+_MAX_WEEKLY_SPAN = timedelta(weeks=8)
+_STACK_ORDER = (AdFormat.TEXT, AdFormat.IMAGE, AdFormat.VIDEO, AdFormat.UNKNOWN)
+_YEAR_CHART_DAYS = 300
+_WIDTH, _LABEL_WIDTH, _MONTH_WIDTH, _MAX_YEAR_X = 100, 12, 4, 86
+"""In per cent: the widths of chart, day label and month label; the last x where a year fits."""
+_BREAKPOINTS = (180, 260, 340, 460, 640)
+"""The plot widths, in pixels, at which more labels appear. `chart.css` repeats them."""
+_CHAR_PX, _DOT_PX, _MARGIN_PX = 8, 12, 8
+"""In pixels: a character of a wide font, the space on each side of a marker, the plot's margin."""
+_ABBREVIATE_FROM = 10_000
 
 
 @dataclass(frozen=True)
@@ -42,89 +42,95 @@ class TimeAxis:
 
     @property
     def days(self) -> int:
-        """How many days fit."""
+        """The number of days on the axis."""
         return (self.last - self.first).days + 1
 
     def x(self, day: date) -> float:
-        """Return where a day begins, or the nearest edge."""
+        """Return the position at which a day begins, clamped to 0 to 100 per cent."""
         return round(_WIDTH * min(1, max(0, (day - self.first).days / self.days)), 2)
 
     @cached_property
     def months(self) -> Sequence[tuple[float, str]]:
-        """Where each month begins, with its name if that fits. January is named by its year."""
+        """(x, label) for each month. January shows its year; a label that overflows is empty."""
         names = get_month_names("abbreviated", locale=LOCALE)
         starts = [day for n in range(self.days) if (day := self.first + n * _DAY).day == 1]
-        named = [(self.x(day), names[day.month] if day.month > 1 else day.year) for day in starts]
-        return [(x, str(name) if x + _MONTH_WIDTH <= _WIDTH else "") for x, name in named]
+        ticks = [(self.x(day), names[day.month] if day.month > 1 else day.year) for day in starts]
+        return [(x, str(name) if x + _MONTH_WIDTH <= _WIDTH else "") for x, name in ticks]
 
     @cached_property
     def ticks(self) -> Sequence[tuple[float, str]]:
-        """The labels below a chart: the months, or one day of each week if there are few weeks."""
-        if self.days > _FEW_WEEKS.days:
+        """(x, label) for each month, or for each week on an axis of up to eight weeks."""
+        if self.days > _MAX_WEEKLY_SPAN.days:
             return self.months
         days = (self.first + n * _DAY for n in range(0, self.days, 7))
-        named = [(self.x(day), format_date(day, "d MMM", LOCALE)) for day in days]
-        return [(x, name if x + _LABEL_WIDTH <= _WIDTH else "") for x, name in named]
+        ticks = [(self.x(day), format_date(day, "d MMM", LOCALE)) for day in days]
+        return [(x, name if x + _LABEL_WIDTH <= _WIDTH else "") for x, name in ticks]
 
     @cached_property
     def labels(self) -> Sequence[tuple[float, str, int]]:
-        """The named `ticks`, each with the least width that shows it. Narrow charts skip evenly.
+        """(x, label, minimum plot width) for the labelled `ticks`.
 
         A year's chart names a year at every width: for January or, if January is missing or at the
         right edge, beside the first month.
         """
-        named = [(x, name) for x, name in self.ticks if name]
-        gap = min((right[0] - left[0] for left, right in pairwise(named)), default=_WIDTH)
-        longest = _LETTER * max((len(name) for _x, name in named), default=0)
-        years = [at for at, (x, name) in enumerate(named) if name.isdigit() and x <= _YEAR_FITS]
-        if not years and self.days > _MOST_OF_A_YEAR:
+        ticks = [(x, name) for x, name in self.ticks if name]
+        gap = min((right[0] - left[0] for left, right in pairwise(ticks)), default=_WIDTH)
+        widest = _CHAR_PX * max((len(name) for _x, name in ticks), default=0)
+        year_indexes = [
+            i for i, (x, name) in enumerate(ticks) if name.isdigit() and x <= _MAX_YEAR_X
+        ]
+        if not year_indexes and self.days > _YEAR_CHART_DAYS:
             month = self.first if self.first.day == 1 else self.first.replace(day=28) + 4 * _DAY
-            named[0] = named[0][0], format_date(month, "MMM y", LOCALE)
-        rooms: dict[tuple[float, str], int] = {}
-        for room in _ROOMS:
-            step, free = next(2**n for n in count() if 2**n * gap * room / _WIDTH >= longest), 0.0
-            for x, name in named[years[0] % step if years else 0 :: step]:
-                left = x * room / _WIDTH
-                if free <= left <= room + _MARGIN - _LETTER * len(name):
-                    rooms.setdefault((x, name), room)
-                    free = left + _LETTER * len(name)
-        return sorted((x, name, room) for (x, name), room in rooms.items())
+            ticks[0] = ticks[0][0], format_date(month, "MMM y", LOCALE)
+        min_widths: dict[tuple[float, str], int] = {}
+        for width in _BREAKPOINTS:
+            # Show every 1st, 2nd, 4th, … label, whichever fits, aligned so as to include the year.
+            step, free_from = (
+                next(2**n for n in count() if 2**n * gap * width / _WIDTH >= widest),
+                0.0,
+            )
+            for x, name in ticks[year_indexes[0] % step if year_indexes else 0 :: step]:
+                left = x * width / _WIDTH
+                if free_from <= left <= width + _MARGIN_PX - _CHAR_PX * len(name):
+                    min_widths.setdefault((x, name), width)
+                    free_from = left + _CHAR_PX * len(name)
+        return sorted((x, name, width) for (x, name), width in min_widths.items())
 
     @property
     def spans_of_months(self) -> Sequence[tuple[str, date, date]]:
-        """Each month's name, with its first and last day on the axis. The newest comes first."""
-        every = (self.last - n * _DAY for n in range(self.days))
-        months = [list(days) for _month, days in groupby(every, lambda day: day.month)]
+        """(name, first day, last day) for each month on the axis, newest first."""
+        all_days = (self.last - n * _DAY for n in range(self.days))
+        months = [list(days) for _month, days in groupby(all_days, lambda day: day.month)]
         return [(format_date(days[0], "MMM y", LOCALE), days[-1], days[0]) for days in months]
 
 
 @dataclass(frozen=True, slots=True)
 class ChartMark:
-    """An event on a chart."""
+    """A marker for an event, such as a launch of many ads: a dot with an optional label."""
 
     day: date
     kind: str
     label: str
     sentence: str = ""
     address: str = ""
-    """The page with the event's ads."""
+    """The URL of the page with the event's ads."""
     level: int = 0
     """The running ads before or after the event, whichever were more."""
     x: float = 0
     lane: int = 0
-    """0 for the row of labels, and 1 for the row beneath it, of the marks that have none."""
+    """The marker's row: 0 if it has a label, and 1, the row beneath, if it has none."""
     side: str = ""
-    """Whether the label stands `left` or `right` of the dot. Empty if it has no label."""
+    """The label's side of the dot, "left" or "right"; empty without a label."""
     event_id: int = 0
     ads: int = 0
-    """How many ads came or went. Where marks crowd, the biggest get the labels."""
+    """How many ads started or ended. Where markers crowd, the biggest get the labels."""
     room: int = 0
-    """The least width of the plotted area that shows the label, in pixels."""
+    """The minimum plot width at which the label is shown, in pixels."""
 
 
 @dataclass(frozen=True, slots=True)
 class AverageLine:
-    """The average count of some days, as a line across those days."""
+    """A horizontal line at the average number of ads from `first` to `last`."""
 
     first: date
     last: date
@@ -138,79 +144,79 @@ class ActivityChart:
     axis: TimeAxis
     first: date
     levels: Mapping[AdFormat, Sequence[int]]
-    """For each day from `first` on, all within the axis."""
+    """Each format's daily ad counts, starting at `first`. All days lie within the axis."""
     tracked_since: date
     provisional_from: date | None = None
     events: Sequence[ChartMark] = ()
     running_ads: int = 0
-    """A count that the scale must have room for."""
+    """An additional count that the y axis must be tall enough for."""
     unknown: Collection[date] = ()
-    """The days without a count, because ads were removed between two distant checks."""
+    """Days without a count, because ads left Google's archive between two distant updates."""
     averages: Sequence[AverageLine] = ()
 
     @cached_property
     def totals(self) -> Sequence[int]:
-        """The levels of all formats together."""
+        """The daily ad counts, summed over all formats."""
         return list(map(sum, zip(*self.levels.values(), strict=True)))
 
     @property
     def after(self) -> date:
-        """The first day that is not known yet."""
+        """The day after the last day with data."""
         return self.first + len(self.totals) * _DAY
 
     @property
     def is_inferred(self) -> bool:
-        """Whether some of its days were before tracking began."""
+        """Whether the chart includes days from before the domain was tracked."""
         return self.first < min(self.tracked_since, self.after)
 
     @property
     def is_provisional(self) -> bool:
-        """Whether some of its days have a fall that late ads may still undo."""
+        """Whether the chart ends with a drop that ads reported late may still undo."""
         return self.provisional_from is not None and self.provisional_from < self.after
 
     @property
     def lacks_ads(self) -> bool:
         """Whether most ads of a marked event have since left the archive, and so the chart."""
         return any(
-            2 * max(self._between(one.day - _NEAR, one.day + _NEAR), default=0) < one.level
-            for one in self.marks
+            2 * max(self._totals_in(mark.day - _NEAR, mark.day + _NEAR), default=0) < mark.level
+            for mark in self.marks
         )
 
     def count_on(self, first: date, last: date) -> int | None:
-        """Return the count of the last of some days that is drawn, or None if it has none."""
-        counts = self._between(first, last)
+        """Return the count on the last plotted day of a date range; None if it is unknown."""
+        counts = self._totals_in(first, last)
         return counts[-1] if counts and min(last, self.after - _DAY) not in self.unknown else None
 
     def median(self, first: date, last: date) -> int | None:
-        """Return the typical level of some days, or None if none of them is drawn."""
-        return median_high(levels) if (levels := self._between(first, last)) else None
+        """Return the median daily count of a date range; None if none of it is plotted."""
+        return median_high(counts) if (counts := self._totals_in(first, last)) else None
 
-    def _between(self, first: date, last: date) -> Sequence[int]:
+    def _totals_in(self, first: date, last: date) -> Sequence[int]:
         return self.totals[max((first - self.first).days, 0) : max((last - self.first).days + 1, 0)]
 
     @cached_property
     def formats(self) -> Sequence[AdFormat]:
         """The formats that have ads, from the bottom up."""
-        return [one for one in _STACK if any(self.levels.get(one, ()))]
+        return [ad_format for ad_format in _STACK_ORDER if any(self.levels.get(ad_format, ()))]
 
     @cached_property
     def top(self) -> int:
         """The upper end of the scale: a round number whose half is round too."""
-        most = max((self.running_ads, *self.totals, *(line.ads for line in self.averages)))
-        tops = (step * 10**power for power in count() for step in (2, 3, 4, 6, 8, 10, 12, 16))
-        return int(next(top for top in tops if top > most and top % 2 == 0))
+        peak = max((self.running_ads, *self.totals, *(line.ads for line in self.averages)))
+        candidates = (step * 10**power for power in count() for step in (2, 3, 4, 6, 8, 10, 12, 16))
+        return int(next(top for top in candidates if top > peak and top % 2 == 0))
 
     def scale(self, parts: int) -> Sequence[tuple[float, str]]:
-        """Return the grid's lines from zero up: each one's share of the height, and its label."""
-        return [(n / parts, _shorten(self.top * n // parts)) for n in range(parts + 1)]
+        """Return (fraction of the height, label) for each grid line, from zero up."""
+        return [(n / parts, _format_count(self.top * n // parts)) for n in range(parts + 1)]
 
     def share_near(self, day: date) -> float:
-        """Return the share of the height that the ads fill where a day begins."""
-        return max(self._between(day - _DAY, day), default=0) / self.top
+        """Return the fraction of the height that is filled where a day begins."""
+        return max(self._totals_in(day - _DAY, day), default=0) / self.top
 
     @property
     def areas(self) -> Sequence[tuple[AdFormat, str]]:
-        """SVG paths in days and ads. Each reaches down to zero, so the highest is drawn first."""
+        """Each format's SVG path, in days and ads. All reach down to 0, so the tallest is first."""
         start, stacked, areas = (self.first - self.axis.first).days, [0] * len(self.totals), []
         for ad_format in self.formats:
             stacked = list(map(add, stacked, self.levels[ad_format]))
@@ -220,7 +226,7 @@ class ActivityChart:
 
     @property
     def average_lines(self) -> Sequence[tuple[float, float, float]]:
-        """Where each of `averages` begins and ends, and its share of the height."""
+        """(left x, right x, fraction of the height) for each visible line of `averages`."""
         lines = (
             (self.axis.x(max(line.first, self.first)), self.axis.x(line.last + _DAY), line.ads)
             for line in self.averages
@@ -229,21 +235,23 @@ class ActivityChart:
 
     @cached_property
     def marks(self) -> Sequence[ChartMark]:
-        """The events on the days that are drawn, oldest first, each with its place."""
+        """The positioned markers of the events on plotted days, oldest first."""
         return self.marks_for(self.axis.first, self.after)
 
     def marks_for(self, first: date, last: date) -> Sequence[ChartMark]:
-        """Return `marks` with labels only for those of some days."""
-        drawn = [one for one in self.events if self.first <= one.day <= self.after]
-        marks = [replace(one, x=self.axis.x(one.day), lane=1) for one in drawn]
-        labelled = _label([one for one in marks if first <= one.day <= last], self.after - _NEAR)
-        others = [one for one in marks if not first <= one.day <= last]
-        return sorted([*others, *labelled], key=lambda one: one.day)
+        """Return all markers, but label only those from `first` to `last`."""
+        drawn = [mark for mark in self.events if self.first <= mark.day <= self.after]
+        marks = [replace(mark, x=self.axis.x(mark.day), lane=1) for mark in drawn]
+        labelled = _place_labels(
+            [mark for mark in marks if first <= mark.day <= last], self.after - _NEAR
+        )
+        others = [mark for mark in marks if not first <= mark.day <= last]
+        return sorted([*others, *labelled], key=lambda mark: mark.day)
 
     @property
     def weeks(self) -> Sequence[tuple[date, Sequence[int | None]]]:
-        """The rows of the table, newest first: every seventh day, its total and its `formats`."""
-        columns = [self.totals, *(self.levels[one] for one in self.formats)]
+        """The chart as a table: (day, [total, *counts by format]) weekly, newest first."""
+        columns = [self.totals, *(self.levels[ad_format] for ad_format in self.formats)]
         return [
             (day, [None if day in self.unknown else series[n] for series in columns])
             for n in range(len(self.totals) - 1, -1, -7)
@@ -251,38 +259,42 @@ class ActivityChart:
         ]
 
 
-def _shorten(ads: int) -> str:
-    if ads < _LONG_NUMBER:
+def _format_count(ads: int) -> str:
+    if ads < _ABBREVIATE_FROM:
         return number(ads)
     return str(format_compact_decimal(ads, locale=LOCALE, fraction_digits=1))
 
 
-def _label(marks: Iterable[ChartMark], recent: date) -> Sequence[ChartMark]:
-    """Give each mark the least width at which its label is free.
+def _place_labels(marks: Iterable[ChartMark], recent: date) -> Sequence[ChartMark]:
+    """Give each marker the side and the minimum plot width at which its label overlaps no other.
 
-    Marks since the `recent` day choose before older ones, and bigger marks before smaller ones.
-    Marks move apart as a chart grows, so labels that are free at one width stay free.
+    Markers since the `recent` day have priority, then bigger markers. Markers move apart as a chart
+    grows, so a label that fits at one width fits at all larger widths.
     """
-    placed = sorted(marks, key=lambda one: (one.day >= recent, one.ads, one.day), reverse=True)
-    for room in _ROOMS:
+    placed = sorted(marks, key=lambda mark: (mark.day >= recent, mark.ads, mark.day), reverse=True)
+    for width in _BREAKPOINTS:
         for index, mark in enumerate(placed):
-            taken = [_extent(one, one.side, room) for one in placed if one.side]
-            for side in () if mark.side else _sides(mark, placed):
-                start, end = _extent(mark, side, room)
-                is_inside = start >= -_DOT and end <= room + _DOT
-                if is_inside and all(end <= left or right <= start for left, right in taken):
-                    placed[index] = replace(mark, lane=0, side=side, room=room)
+            occupied = [_extent(other, other.side, width) for other in placed if other.side]
+            for side in () if mark.side else _preferred_sides(mark, placed):
+                start, end = _extent(mark, side, width)
+                is_inside = start >= -_DOT_PX and end <= width + _DOT_PX
+                if is_inside and all(end <= left or right <= start for left, right in occupied):
+                    placed[index] = replace(mark, lane=0, side=side, room=width)
                     break
     return placed
 
 
-def _sides(mark: ChartMark, marks: Sequence[ChartMark]) -> tuple[str, str]:
+def _preferred_sides(mark: ChartMark, marks: Sequence[ChartMark]) -> tuple[str, str]:
     """Return the sides for a label, with the one that faces away from the nearest mark first."""
-    gaps = (one.x - mark.x for one in marks if one.x != mark.x)
+    gaps = (other.x - mark.x for other in marks if other.x != mark.x)
     return ("left", "right") if min(gaps, key=abs, default=0) > 0 else ("right", "left")
 
 
-def _extent(mark: ChartMark, side: str, room: int) -> tuple[float, float]:
-    """Return the pixels from which and to which a mark reaches with its label."""
-    x, label = mark.x * room / _WIDTH, _LETTER * len(mark.label)
-    return (x - _DOT, x + _DOT + label) if side == "right" else (x - _DOT - label, x + _DOT)
+def _extent(mark: ChartMark, side: str, plot_width: int) -> tuple[float, float]:
+    """Return the left and right edge, in pixels, of a marker with its label."""
+    x, text_px = mark.x * plot_width / _WIDTH, _CHAR_PX * len(mark.label)
+    return (
+        (x - _DOT_PX, x + _DOT_PX + text_px)
+        if side == "right"
+        else (x - _DOT_PX - text_px, x + _DOT_PX)
+    )

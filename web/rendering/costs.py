@@ -1,4 +1,9 @@
-"""What pages say about the searches that an action will cost, and about allowances."""
+"""Sentences that tell a user what an action will cost, for templates and the domain page.
+
+A check downloads a domain's ads, and watching a domain has it checked regularly. A provider such as
+SerpApi bills each request as a "search". The plan (`Quota`) is the searches that the site has
+bought, and an allowance is what one user may spend. An empty string means there is nothing to say.
+"""
 
 from collections.abc import Collection
 from dataclasses import dataclass
@@ -20,34 +25,34 @@ from web.rendering.agreements import watch_limit
 
 
 def count_searches(count: int) -> str:
-    """Return a number of searches in words."""
+    """Return "1 search", "2 searches" and so on."""
     return plural(count, "{} search", "{} searches")
 
 
 def describe_left(quota: Quota | None, needed: int = 0) -> str:
-    """Return how many searches the plan has left, and what happens if more are needed."""
+    """Say how many searches the plan has left, with a warning if more are `needed`."""
     if quota is None or quota.ends_at is None:
         return ""
-    left = _("The plan has {} left.").format(count_searches(quota.searches_left))
+    balance = _("The plan has {} left.").format(count_searches(quota.searches_left))
     if needed <= quota.searches_left:
-        return left
+        return balance
     warning = _(
         "That is not enough: if you go ahead, they will run out, and then every check waits until"
         " there are more."
     )
-    return f"{left} {warning}"
+    return f"{balance} {warning}"
 
 
 def describe_shortfall(quota: Quota | None, needed: int) -> str:
-    """Return that the plan cannot pay for checks that are under way; empty if it can."""
+    """Warn if the plan has fewer searches left than running checks still need."""
     if quota is None or quota.ends_at is None or needed <= quota.searches_left:
         return ""
-    words = _("The plan has {} left, not enough to finish: the rest waits until there are more.")
-    return words.format(count_searches(quota.searches_left))
+    text = _("The plan has {} left, not enough to finish: the rest waits until there are more.")
+    return text.format(count_searches(quota.searches_left))
 
 
 def describe_hourly_limit(quota: Quota | None) -> str:
-    """Return why checks that stand in line for a provider's permits are slow."""
+    """Explain that queued checks are slow because of the provider's hourly limit."""
     if quota is None or not quota.per_hour or quota.hold():
         return ""
     return _("The provider’s hourly limit of {} sets the pace.").format(
@@ -56,7 +61,10 @@ def describe_hourly_limit(quota: Quota | None) -> str:
 
 
 def allowance_left(ordinary: int) -> int | None:
-    """Return how many searches the visitor can pay for, if `ordinary` ones need no agreement."""
+    """Return how many searches the current user may still spend; None if no limit applies.
+
+    `ordinary` is the number of searches that a check may use without the user's agreement.
+    """
     read, user = services().catalogue.read, current_user()
     if user is None or (quota := read(read_quota)) is None:
         return None
@@ -64,88 +72,92 @@ def allowance_left(ordinary: int) -> int | None:
 
 
 def allowance_refusal(list_owner: int | None = None) -> str:
-    """Return what a page says in place of a button once the daily allowance is used up.
+    """Return the text that replaces a button once the daily allowance is used up.
 
-    That is the user's own allowance, or for the checks of a list, its owner's.
+    The checks of a domain list are charged to `list_owner`, and others to the current user.
     """
     read, user, per_day = services().catalogue.read, current_user(), site().pages_per_day
     if user is None or per_day is None:
         return ""
-    payer = list_owner or user.id
-    refusal = read(describe_used_allowance, payer, per_day)
-    if payer == user.id or not refusal:
+    payer_id = list_owner or user.id
+    refusal = read(describe_used_allowance, payer_id, per_day)
+    if payer_id == user.id or not refusal:
         return refusal
-    next_check = read(describe_next_check, payer, per_day)
+    next_check = read(describe_next_check, payer_id, per_day)
     return _("The list’s owner has used up their daily allowance. {}").format(next_check)
 
 
 def describe_allowance(left: int | None, needed: int) -> str:
-    """Return who may agree to a price, if the person's own allowance does not cover it."""
+    """Say who else can agree to a cost if the user has fewer searches `left` than `needed`."""
     if left is None or left >= needed:
         return ""
     if not left:
         return _("Your allowance is used up. An operator or somebody with searches left can agree.")
-    words = _(
+    template = _(
         "Your allowance has {} left. Then it waits for more, or until an operator or somebody with"
         " searches left agrees."
     )
-    return words.format(count_searches(left))
+    return template.format(count_searches(left))
 
 
 @dataclass(frozen=True, slots=True)
 class Quote:
-    """The price of checking some domains, for a form that starts those checks."""
+    """The estimated cost of checking domains, for the form that starts the checks."""
 
     sentence: str
     ceiling: int
+    """The maximum number of searches that the checks may use."""
     needs_agreement: bool
 
 
 def quote_for(
     domains: Collection[DomainName | str], window: timedelta | None = None
 ) -> Quote | None:
-    """Return the price of checking the outdated ones of these domains; None if that is free."""
+    """Estimate the cost of checking the outdated `domains`; None if that is free.
+
+    `window` overrides the age at which a domain counts as outdated.
+    """
     if not site().source.is_billed:
         return None
     read, names = (
         services().catalogue.read,
-        [DomainName(one) if isinstance(one, str) else one for one in domains],
+        [DomainName(domain) if isinstance(domain, str) else domain for domain in domains],
     )
     cost = read(read_cost, names, site().stale_window if window is None else window, site().reach)
     if not cost.searches:
         return None
-    ordinary = read(read_ordinary_searches)
+    consent_threshold = read(read_ordinary_searches)
     parts = [_("This costs {}.").format(cost.describe())]
     if cost.unknown:
-        new = _(
+        caveat = _(
             "A new domain counts as one. It takes one for every 100 ads, and stops at {} to ask."
         )
-        parts.append(new.format(number(ordinary)))
+        parts.append(caveat.format(number(consent_threshold)))
     parts.append(describe_left(read(read_quota), cost.searches))
     parts.append(describe_allowance(allowance_left(cost.ordinary), cost.searches))
-    return Quote(" ".join(filter(None, parts)), cost.ceiling, cost.searches > ordinary)
+    return Quote(" ".join(filter(None, parts)), cost.ceiling, cost.searches > consent_threshold)
 
 
 def quote_for_list(list_id: int, *, failed: bool = False) -> Quote | None:
-    """Return the price of checking a list's outdated domains, or its failed ones again."""
+    """Estimate the cost of checking a list's outdated domains, or of retrying the `failed`."""
     if not site().source.is_billed:
         return None
     rows = services().catalogue.read(read_list_rows, list_id).rows
-    chosen = [row.domain for row in rows if (row.standing is Standing.FAILED) is failed]
-    return quote_for(chosen, timedelta(0) if failed else None)
+    domains = [row.domain for row in rows if (row.standing is Standing.FAILED) is failed]
+    return quote_for(domains, timedelta(0) if failed else None)
 
 
 def cost_of_watch(domains: Collection[DomainName]) -> str:
-    """Return what watching some domains would cost the visitor, if one of them is large."""
-    user, every = current_user(), site().schedule_every
-    if user is None or every is None or not site().source.is_billed:
+    """Say what watching the domains would cost the user, if any of them is large."""
+    user, interval = current_user(), site().schedule_every
+    if user is None or interval is None or not site().source.is_billed:
         return ""
     read = services().catalogue.read
-    return read(describe_watch_cost, user.id, domains, every=every, reach=site().reach)
+    return read(describe_watch_cost, user.id, domains, every=interval, reach=site().reach)
 
 
 def cost_of_watching_list(list_id: int) -> str:
-    """Return the same for the domains of a list."""
+    """Say what watching a list would cost the user, if any of its domains is large."""
     if not site().source.is_billed:
         return ""
     names = services().catalogue.read(domains_of_list, list_id)
@@ -153,24 +165,24 @@ def cost_of_watching_list(list_id: int) -> str:
 
 
 def cost_of_alert(domain: DomainName) -> str:
-    """Return what a brand alert for the domain costs a day."""
+    """Give the daily cost of a brand alert, which looks for others using the domain's brand."""
     source, read = site().source, services().catalogue.read
     if not source.is_billed:
         return ""
-    own = _(
+    daily_cost = _(
         "Each day this costs {} for your domain, and at least one for each of up to {} suspects."
     )
     cost = read(read_cost, [domain], None, site().reach.without_full_checks)
     searches = count_searches(cost.searches)
     if cost.unknown:
         searches = _("at least {}").format(searches)
-    parts = [own.format(searches, number(MAX_CHECKED))]
+    parts = [daily_cost.format(searches, number(MAX_CHECKED))]
     if source.offers(Feature.NAME_SEARCH):
         parts.append(_("Searching for look-alikes takes one to four more for each word."))
     if (quota := read(read_quota)) and quota.ends_at:
-        share = _(
+        shared_limit = _(
             "All watches, lists and alerts together get about {} a day; if they need more, they"
             " are checked less often."
         )
-        parts.append(share.format(count_searches(round(quota.automatic_per_day))))
+        parts.append(shared_limit.format(count_searches(round(quota.automatic_per_day))))
     return " ".join([*parts, watch_limit()])

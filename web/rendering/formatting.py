@@ -1,4 +1,7 @@
-"""Names from the archive, points in time and links, as pages show them."""
+"""Format text, dates and links for the site's templates and views.
+
+Names and ad texts come from Google's ad archive and are untrusted, so they are cleaned and escaped.
+"""
 
 import re
 from collections.abc import Iterable, Mapping
@@ -18,41 +21,42 @@ from web.http.visitor import site
 
 MAX_TEXT_LENGTH = 300
 OWN_PATH = re.compile(r"/(?![/\\])[\x21-\x5b\x5d-\x7e]*")
+"""Matches a local path: one leading slash, then printable ASCII without spaces or backslashes."""
 MAX_PATH_LENGTH = 2_000
-_LANGUAGE = re.compile(r"[A-Za-z]{2,3}(-[A-Za-z0-9]{2,8}){0,3}")
-_VIDEO_ID = re.compile(r"[\w-]{6,20}", re.ASCII)
+_LANGUAGE_PATTERN = re.compile(r"[A-Za-z]{2,3}(-[A-Za-z0-9]{2,8}){0,3}")
+_VIDEO_ID_PATTERN = re.compile(r"[\w-]{6,20}", re.ASCII)
 
 
 def gettext(sentence: str, /, **values: object) -> Markup:
-    """Return a sentence of the catalogue as HTML, with its values escaped."""
-    return Markup(_(sentence)) % values if values else _without_values(sentence)  # noqa: S704 - our own sentences
+    """Translate a sentence and return it as HTML, with the interpolated values escaped."""
+    return Markup(_(sentence)) % values if values else _cached_gettext(sentence)  # noqa: S704 - our own sentences
 
 
 @lru_cache(maxsize=4_000)
-def _without_values(sentence: str) -> Markup:
+def _cached_gettext(sentence: str) -> Markup:
     return Markup(_(sentence)) % {}  # noqa: S704 - our own sentences
 
 
 def ad_text(text: str | None, longest: int = MAX_TEXT_LENGTH) -> str:
-    """Return words of an ad on one line, without characters that cannot be seen."""
+    """Return ad text on one line, without invisible characters, truncated to `longest`."""
     return plain(" ".join((text or "").split()), longest)
 
 
 def name_or(text: str | None, otherwise: str) -> Markup:
-    """Return an external name whose writing direction cannot affect the text around it."""
+    """Return a name, or `otherwise`, in `<bdi>` so that right-to-left text cannot leak out."""
     return Markup(f"<bdi>{escape(plain(text) or otherwise)}</bdi>")  # noqa: S704 - escaped
 
 
 def marked(parts: Iterable[tuple[str, bool]]) -> Markup:
-    """Return the parts of a text, with those highlighted that were searched for."""
+    """Join (text, is_match) pairs into HTML, highlighting the search matches."""
     return Markup().join(
-        Markup("<mark>{}</mark>").format(part) if is_found else part for part, is_found in parts
+        Markup("<mark>{}</mark>").format(part) if is_match else part for part, is_match in parts
     )
 
 
 def options_of(names: Mapping[str, str]) -> Markup:
-    """Return the options of a ``<select>``, from their names by value."""
-    return Markup().join(Markup('<option value="{}">{}').format(*one) for one in names.items())
+    """Render the options of a ``<select>`` from a mapping of values to labels."""
+    return Markup().join(Markup('<option value="{}">{}').format(*item) for item in names.items())
 
 
 def qr_code(text: str) -> Markup:
@@ -64,32 +68,35 @@ def qr_code(text: str) -> Markup:
 
 
 def with_code(text: str) -> Markup:
-    """Return our own text with names such as `limit` as code."""
+    """Escape text, and turn names in backticks into `<code>` elements."""
     return Markup(re.sub(r"`([^`]+)`", r"<code>\1</code>", str(escape(text))))  # noqa: S704 - escaped
 
 
 def day_near(when: date, known: date) -> str:
-    """Return a short day, with its year unless it is in the half year before a known day."""
+    """Format a day as "3 May" if it is in the year of `known` or the half year before that day.
+
+    Any other day includes its year.
+    """
     is_near = when.year == known.year or timedelta(0) <= known - when < timedelta(weeks=26)
     return str(format_date(when, "d MMM" if is_near else "d MMM y", locale=LOCALE))
 
 
 def time_tag(when: datetime | None, words: str | None = None) -> Markup:
-    """Return a ``<time>`` element that shows the date, or these words, with the time as title."""
+    """Return a ``<time>`` element that shows `words` or the date, with the UTC time as tooltip."""
     if when is None:
         return escape(words or day(None))
-    exact = when.astimezone(UTC).isoformat(timespec="seconds").removesuffix("+00:00")
-    start = f'<time datetime="{exact}Z" title="{exact[:-3].replace("T", " ")} UTC">'
-    return Markup(f"{start}{escape(words or day(when))}</time>")  # noqa: S704 - escaped
+    iso = when.astimezone(UTC).isoformat(timespec="seconds").removesuffix("+00:00")
+    open_tag = f'<time datetime="{iso}Z" title="{iso[:-3].replace("T", " ")} UTC">'
+    return Markup(f"{open_tag}{escape(words or day(when))}</time>")  # noqa: S704 - escaped
 
 
 def shown_tag(when: datetime | None) -> Markup:
-    """Return a ``<time>`` element with the archive's day on which an ad was shown."""
+    """Return a ``<time>`` element with the day in the archive's time zone (Pacific time)."""
     return time_tag(when, shown_day(when))
 
 
 class Started(Protocol):
-    """Ads that began at some time, of which some may have no date."""
+    """A group of ads with a start date."""
 
     @property
     def first_shown(self) -> datetime | None:
@@ -97,15 +104,15 @@ class Started(Protocol):
 
     @property
     def may_be_earlier(self) -> bool:
-        """Whether it is not known for all."""
+        """Whether some ads have no date, so that the real start may be earlier."""
 
 
 def start_tag(ads: Started) -> Markup:
-    """Return a ``<time>`` element that shows since when there are such ads."""
-    found = shown_tag(ads.first_shown)
+    """Return a ``<time>`` element for the ads' start, followed by "or earlier" if uncertain."""
+    tag = shown_tag(ads.first_shown)
     if ads.first_shown in {None, RECORDS_BEGIN} or not ads.may_be_earlier:
-        return found
-    return Markup(_("{} or earlier")).format(found)  # noqa: S704 - our own words
+        return tag
+    return Markup(_("{} or earlier")).format(tag)  # noqa: S704 - our own words
 
 
 def exact_time_tag(when: datetime | None) -> Markup:
@@ -114,7 +121,7 @@ def exact_time_tag(when: datetime | None) -> Markup:
 
 
 def safe_path(text: str | None, otherwise: str) -> str:
-    """Return the text if it is a path of this site, and otherwise the other path.
+    """Return `text` if it is a path on this site, or else `otherwise`, to prevent open redirects.
 
     Browsers read backslashes as slashes and drop tabs, so neither is allowed.
     """
@@ -125,31 +132,31 @@ def safe_path(text: str | None, otherwise: str) -> str:
 
 
 def archive_ad(advertiser_id: str, creative_id: str) -> str | None:
-    """Return the archive's own page of an ad, or None if the archive has no website."""
-    of_advertiser = _archive(advertiser_id)
-    if of_advertiser is None:
+    """Return an ad's URL on the archive's website; None if no website is configured."""
+    advertiser_url = _advertiser_url(advertiser_id)
+    if advertiser_url is None:
         return None
-    return f"{of_advertiser}/creative/{quote(creative_id, safe='')}?region=anywhere"
+    return f"{advertiser_url}/creative/{quote(creative_id, safe='')}?region=anywhere"
 
 
 def archive_advertiser(advertiser_id: str) -> str | None:
-    """Return the archive's own page of an advertiser, or None if the archive has no website."""
-    found = _archive(advertiser_id)
-    return f"{found}?region=anywhere" if found else None
+    """Return an advertiser's URL on the archive's website; None if no website is configured."""
+    url = _advertiser_url(advertiser_id)
+    return f"{url}?region=anywhere" if url else None
 
 
 def language_tag(language: str | None) -> str | None:
-    """Return a language as the ``lang`` attribute takes it, None if it is none."""
-    return language if language and _LANGUAGE.fullmatch(language) else None
+    """Return `language` if it is valid in a ``lang`` attribute, like "pt-BR"; otherwise None."""
+    return language if language and _LANGUAGE_PATTERN.fullmatch(language) else None
 
 
 def video_address(video_id: str | None) -> str | None:
-    """Return where a video can be watched, None without a valid ID."""
-    if video_id is None or not _VIDEO_ID.fullmatch(video_id):
+    """Return a video's YouTube URL, or None without a valid ID."""
+    if video_id is None or not _VIDEO_ID_PATTERN.fullmatch(video_id):
         return None
     return f"https://www.youtube.com/watch?v={video_id}"
 
 
-def _archive(advertiser_id: str) -> str | None:
+def _advertiser_url(advertiser_id: str) -> str | None:
     base = site().archive_site
     return f"{base}/advertiser/{quote(advertiser_id, safe='')}" if base else None

@@ -1,4 +1,4 @@
-"""What pages say about the next automatic check of what the signed-in person follows."""
+"""Template helpers that say when a user's watched domains will next be checked for new ads."""
 
 from collections.abc import Collection
 from dataclasses import replace
@@ -17,38 +17,41 @@ NEVER = _("Not checked automatically.")
 
 
 def next_check(domains: Collection[DomainName | str] | None = None) -> str:
-    """Return the sentence for some or all of the person's domains; empty if none is checked."""
+    """Describe the next check of `domains` (default: all the user's); empty if none is planned."""
     user = current_user()
     if user is None:
         return ""
-    named = None if domains is None else [DomainName(str(one)) for one in domains]
-    found = services().catalogue.read(read_next_check, user.id, site().schedule_every, named)
-    return found.sentence if found else ""
+    names = None if domains is None else [DomainName(str(domain)) for domain in domains]
+    upcoming = services().catalogue.read(read_next_check, user.id, site().schedule_every, names)
+    return upcoming.sentence if upcoming else ""
 
 
 def next_check_of_page(page: DomainPage) -> str:
-    """Return the sentence for a watched domain's page, whose bar tells of the archive's order."""
-    user, every, read = require_user().id, site().schedule_every, services().catalogue.read
-    found = read(read_next_check, user, every, [page.domain])
-    if found and found.partly_read:
-        reasons = read(read_waiting_reasons, user, [page.domain], every)
+    """Describe the next check on a watched domain's page.
+
+    The note about an out-of-order archive listing is omitted, because the page's status bar has it.
+    """
+    user_id, interval, read = require_user().id, site().schedule_every, services().catalogue.read
+    upcoming = read(read_next_check, user_id, interval, [page.domain])
+    if upcoming and upcoming.partly_read:
+        reasons = read(read_waiting_reasons, user_id, [page.domain], interval)
         if reason := reasons.get(page.domain.name):
-            return f"{reason} {found.slowed}".strip()
-    if found and read(describe_used_allowance, user, site().pages_per_day):
-        found = replace(found, is_all_waiting=True)  # The bar says when a check is possible.
-    return replace(found, out_of_order=0).sentence if found else NEVER
+            return f"{reason} {upcoming.slowed}".strip()
+    if upcoming and read(describe_used_allowance, user_id, site().pages_per_day):
+        upcoming = replace(upcoming, is_all_waiting=True)  # The bar says when a check is possible.
+    return replace(upcoming, out_of_order=0).sentence if upcoming else NEVER
 
 
 def next_check_of_list(kept: KeptList) -> str:
-    """Return the sentence for a list, which the person and its owner may each have checked."""
+    """Describe a list's next check, by the faster of the user's and the owner's schedule."""
     user, read = current_user(), services().catalogue.read
-    ways = [(user.id, site().schedule_every)] if user and kept.watched else []
-    is_own = user is not None and user.id == kept.user_id
-    if not is_own and services().lists.get(kept.id, kept.user_id).watched:
-        ways.append((kept.user_id, site().schedule_every))
+    schedules = [(user.id, site().schedule_every)] if user and kept.watched else []
+    is_owner = user is not None and user.id == kept.user_id
+    if not is_owner and services().lists.get(kept.id, kept.user_id).watched:
+        schedules.append((kept.user_id, site().schedule_every))
     elif kept.refresh_every:
-        ways.append((kept.user_id, None))
-    domains = read(domains_of_list, kept.id) if ways else ()
-    found = filter(None, (read(read_next_check, *way, domains) for way in ways))
-    first = min(found, key=lambda one: one.longest, default=None)
-    return first.sentence if first else NEVER
+        schedules.append((kept.user_id, None))
+    domains = read(domains_of_list, kept.id) if schedules else ()
+    upcoming = filter(None, (read(read_next_check, *schedule, domains) for schedule in schedules))
+    fastest = min(upcoming, key=lambda check: check.longest, default=None)
+    return fastest.sentence if fastest else NEVER

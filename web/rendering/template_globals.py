@@ -1,4 +1,8 @@
-"""Functions and values that every template can use."""
+"""Register the functions and values that every Jinja template can use.
+
+The app calls `install` at start-up. "The archive" is Google's public ad archive, and the site's
+"source" is how it is read: directly, or through a paid provider such as SerpApi.
+"""
 
 from datetime import datetime
 
@@ -47,7 +51,7 @@ THEMES = frozenset({"light", "dark"})
 
 
 def install(app: Flask) -> None:
-    """Add the catalogue of sentences and the functions for numbers, times, names and links."""
+    """Configure Jinja, and add translations, global helpers and the per-request context."""
     app.jinja_env.trim_blocks = True
     app.jinja_env.undefined = StrictUndefined
     app.jinja_env.add_extension("jinja2.ext.i18n")
@@ -89,7 +93,7 @@ def install(app: Flask) -> None:
         no_ads_note=lambda: no_ads_note(site().only_country),
         number=number,
         write_ads=write_ads,
-        outage=_outage,
+        outage=_describe_outage,
         picture_address=picture_address,
         plain=plain,
         plural=plural,
@@ -105,32 +109,32 @@ def install(app: Flask) -> None:
         video_address=video_address,
         why_no_look_up=lambda code: why_no_look_up(site().only_country, code),
     )
-    app.context_processor(_of_this_request)
+    app.context_processor(_request_context)
 
 
 def static(name: str) -> str:
-    """Return the address of a static file."""
-    address: str = current_app.extensions["ppcfetch.assets"][name]
-    return site().prefix + address
+    """Return the URL of a static file."""
+    path: str = current_app.extensions["ppcfetch.assets"][name]
+    return site().prefix + path
 
 
 def is_quiet(last_shown: datetime | None) -> bool:
-    """Return whether an ad is not known to have been shown lately."""
+    """Return whether an ad was last shown at least 30 days ago; False if it has no date."""
     return last_shown is not None and archive_day(last_shown) <= AsOf(archive_today()).quiet
 
 
 def source_lacks(feature: str) -> str:
-    """Return the sentence that says that the source lacks a feature; empty if it has it."""
+    """Return a notice if the source lacks a feature, such as "details"; otherwise empty."""
     return site().source.lacking(Feature[feature.upper()])
 
 
-def _outage(lane: str = Lane.SEARCHES) -> str:
-    """Return the sentences that say why all requests of a lane fail; empty if they do not."""
+def _describe_outage(lane: str = Lane.SEARCHES) -> str:
+    """Explain why all archive requests of one kind (`lane`) are failing; empty if they work."""
     return services().catalogue.read(read_pace, Lane(lane)).outage
 
 
 def _no_ads_label() -> str:
-    """Return the few words that an empty chart has room for."""
+    """Return the short label for an empty chart."""
     if code := site().only_country:
         return _("No ads listed for {}").format(country_phrase(code))
     return _("No ads in the archive")
@@ -141,10 +145,10 @@ def archive_name() -> str:
     return EMULATOR if site().invented else ARCHIVE
 
 
-def _of_this_request() -> dict[str, object]:
-    chosen = request.cookies.get("theme")
+def _request_context() -> dict[str, object]:
+    theme = request.cookies.get("theme")
     return {
-        "theme": chosen if chosen in THEMES else None,
+        "theme": theme if theme in THEMES else None,
         "here": here(),
         "contact": site().contact,
         "invented": site().invented,

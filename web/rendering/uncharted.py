@@ -1,4 +1,8 @@
-"""What a row shows in place of a chart: the early count, why there is no more, and what helps."""
+"""What lists, the inbox and reports show for a domain that has no chart of running ads.
+
+That is the reason, with any remedy, and the early count: the running ads known before the first
+complete download.
+"""
 
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass
@@ -18,11 +22,11 @@ class Uncharted:
 
     count: EarlyCount | None
     reason: str = ""
-    """Empty in reports, because a client must not read about the author's plan."""
+    """Why there is no chart. Empty in reports, whose readers must not see the author's quota."""
 
 
 def read_uncharted(domains: Collection[DomainName]) -> Mapping[DomainName, Uncharted]:
-    """Return the rows of some domains without a chart, as the signed-in person sees them."""
+    """Return the row for each of these chartless domains, as the signed-in user sees it."""
     if not domains:
         return {}
     read = services().catalogue.read
