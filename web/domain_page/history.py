@@ -45,14 +45,14 @@ def checks_of(
     return [
         Check(
             fetch,
-            _summary(fetch, _events_of(fetch, events), is_oldest=fetch.id == oldest_id),
+            _summary(fetch, _found_by(fetch, events), is_oldest=fetch.id == oldest_id),
             is_own=fetch.is_requested_by(user_id),
         )
         for fetch in ended
     ]
 
 
-def _events_of(fetch: Fetch, events: Sequence[event.Event]) -> Sequence[event.Event]:
+def _found_by(fetch: Fetch, events: Sequence[event.Event]) -> Sequence[event.Event]:
     return [news for news in events if news.fetch_id == fetch.id]
 
 

@@ -95,7 +95,7 @@ def wordings_of(page: DomainPage, selection: Selection, kept: Sequence[str] = ()
     """Return the table of wordings for the ads that match the filters."""
     groups = by_wording(page.choice.outlines)
     limit = MOST if selection.whole is Section.WORDINGS else SHORT
-    visible, is_sorted = _top_groups(groups, _page_sort_key(page, selection), limit, kept)
+    visible, is_sorted = _top_groups(groups, _page_ranking(page, selection), limit, kept)
     loaded, day = with_faces(page, visible), selection.query.on or date.max
     earlier_headlines: Mapping[int, str] = {}
     # Only changed amounts are shown as a diff, so skip the query if no headline has a digit.
@@ -115,7 +115,7 @@ def cards_of(page: DomainPage, selection: Selection, kept: Sequence[str] = ()) -
     groups = by_card(page.choice.outlines)
     limit = MOST if selection.whole is Section.ADS else SHORT_CARDS
     is_newest_first = selection.order is Order.NEWEST
-    sort_key = _by_newest_copy if is_newest_first else _page_sort_key(page, selection)
+    sort_key = _by_newest_copy if is_newest_first else _page_ranking(page, selection)
     visible, is_sorted = _top_groups(groups, sort_key, limit, kept)
     cards = with_faces(page, visible)
     keys = [_stable_id(card, kept) for card in cards]
@@ -174,13 +174,13 @@ def _coverage_note(page: DomainPage, selection: Selection) -> str:
     return f"{note} " + plural(unread, "{} has no preview yet.", "{} have no preview yet.")
 
 
-def _page_sort_key(page: DomainPage, selection: Selection) -> _SortKey:
+def _page_ranking(page: DomainPage, selection: Selection) -> _SortKey:
     """Return the page's sort key. Among active ads, "longest running" ranks ended ads lower."""
     wants_running = selection.order is Order.LONGEST and selection.query.shown is Shown.ACTIVE
-    return _sort_key(selection.order, page.as_of if wants_running else None)
+    return _ranking(selection.order, page.as_of if wants_running else None)
 
 
-def _sort_key(order: Order, running_on: AsOf | None = None) -> _SortKey:
+def _ranking(order: Order, running_on: AsOf | None = None) -> _SortKey:
     """Return a key for a descending sort: has content, has not ended, value for `order`."""
     measure, default = _MEASURES.get(order, (latest, LONG_AGO))
 
