@@ -38,7 +38,7 @@ def quoted_grounds(row: Change, words: str) -> Sequence[str]:
 
 
 def counted_grounds(domain: DomainName, row: Change) -> Sequence[str]:
-    """Return the grounds that have no words of their own in a row, but still get a correction."""
+    """Return the grounds of events that a row only counts. They too may need a correction."""
     clauses = (frame_of(domain, row), row.line.clause or Clause(), *row.line.folded_clauses)
     in_clauses = {ground for clause in clauses for ground in clause.all_grounds()}
     return [ground for ground in grounds_of_row(domain, row) if ground not in in_clauses]
@@ -54,9 +54,8 @@ def tell_row(domain: DomainName, row: Change, own_words: str) -> Clause:
     if line.clause is None:
         return replace(frame, parts=(row.sentence or f"{line}.",))
     parts = line.clause.parts
-    if (
-        row.under and len(row.sentence) > _MAX_SUMMARY_LENGTH
-    ):  # The rival's chapter has the further clauses.
+    if row.under and len(row.sentence) > _MAX_SUMMARY_LENGTH:
+        # Keep only the first clause. The rival's chapter has the whole sentence.
         parts = (replace(line, rest=line.rest.partition(";")[0]).sentence,)
     return replace(frame, parts=(*parts, ".", DOUBT_MARK if line.is_doubted else ""))
 

@@ -157,6 +157,7 @@ def read_ticks(
         all_uses = [use for use in all_uses if use.to_client or use.target not in rivals]
     uses = {use.target: use for use in all_uses[:_MAX_FINDINGS]}
     keys = {target: _finding_key(brief.client, target) for target in uses}
+    # Findings accuse somebody, so only those marked "somebody else" are ticked by default.
     preticked = {use.target for use in all_uses[:_MAX_PRETICKED] if use.is_other}
     _confirm_new_ticks(form, {target: keys[target] for target in uses.keys() - preticked})
     confirmed = set(filter(ROW_KEY.fullmatch, form.getlist("confirmed")))
@@ -178,6 +179,7 @@ def read_ticks(
         elif box in ticked - was_ticked:
             ticked |= set(form.getlist(box))
     rows = set(filter(ROW_KEY.fullmatch, was_ticked)).difference(keys.values())
+    # Left out: unticked earlier or in this submission, and not ticked again.
     left_out = {*unticked, *was_ticked & {*saved, *uses, *rows}} - ticked
     if len(left_out) > _MAX_KEYS:
         raise NotAllowedNow(_("At most {} rows can be unticked.").format(number(_MAX_KEYS)))

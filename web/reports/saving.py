@@ -93,6 +93,7 @@ def save_changes(
     """
     brief, shown_period = ticks.brief, _shown_period(form)
     baseline, current, period = _parse_fields(form, _WAS_PREFIX), _parse_fields(form), brief.period
+    # If the author switched periods after typing, the text belongs to the period shown.
     if shown_period and ("period" in form or "typed_before_dates" in form):
         period = shown_period
     elif shown_period != period:  # Text typed along with new dates belongs to the new period.

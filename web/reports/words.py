@@ -204,6 +204,7 @@ def _summary(
     edits, began = report.brief.edits, report.brief.period.first
     rows = [(rival.domain, row) for rival in report.changes for row in rival.listed]
     rows.sort(key=lambda pair: (not edits.is_lead(pair[1]), pair[1].place))
+    # Pick each rival's top change and, separately, its top mention of the client.
     biggest: dict[tuple[DomainName, bool], Change] = {}
     for domain, row in rows:
         is_removal = row.kind is ChangeKind.TAKEDOWN and (row.day or date.min) >= began

@@ -124,6 +124,7 @@ def read_brand_uses(
         for target in targets & set(findings)
         if verdicts.get(target) in {None, Verdict.OTHER}
     }
+    # An unreviewed advertiser counts only if it is new, or a brand alert has found it.
     third_parties = [
         advertiser
         for advertiser, verdict in verdicts.items()

@@ -24,14 +24,13 @@ from ppcfetch.tracking.news.reading.selection import read_ads_by_key
 from ppcfetch.tracking.news.reading.shown_payers import read_payers_of_period
 
 _MAX_CARDS = 3
-"""A domain gets this many cards, plus one for its longest-running ad."""
+"""A domain gets up to this many cards. A report adds its longest-running ad."""
 _MAX_CANDIDATES = 10
 """This many distinct new ads per domain are fully loaded, to choose the cards from."""
 _NEWEST_LIMIT = 100
 """The candidates come from this many of the newest ads of each format."""
 _OLDEST_LIMIT = 1_000
-"""In a large domain, this many of the oldest ads per format are searched for the
-longest-running."""
+"""A large domain's longest-running ad is sought among this many oldest ads per format."""
 _MAX_SCANNED = 5_000
 """A domain with up to this many stored ads is searched completely."""
 
@@ -106,7 +105,7 @@ class Candidates:
     lasting: Sequence[StoredAd]
     """The ads that had run longest by the period's end."""
     longest_id: str
-    """The creative ID of the very longest-running ad, if that is known."""
+    """The creative ID of the longest-running ad; empty if the sample cannot prove which it is."""
     payers: Mapping[str, str]
     """The names to print beside the ads, by advertiser ID."""
 
@@ -122,7 +121,8 @@ def read_candidates(
 ) -> Mapping[DomainName, Candidates]:
     """Return the ads from which each domain's cards are chosen.
 
-    `viewer` is the user whose classification of advertisers applies.
+    `viewer` is the user whose classification of advertisers applies. For the domains in `clients`,
+    a new advertiser's ads count only once it has been classified.
     """
     parameters = {
         "domains": list(map(str, domains)),
@@ -178,6 +178,7 @@ def choose_cards(
     since = start_of(day - LAG)
     running = [stored for stored in newest if (stored.ad.last_shown or since) >= since]
     latest = _distinct(running or newest)
+    # Featured ads come first, but leave one slot for the newest ad.
     leading = _distinct([*featured[: _MAX_CARDS - 1], *latest[:1], *featured])[:_MAX_CARDS]
     cards = [
         *leading,
@@ -186,6 +187,7 @@ def choose_cards(
     cards = cards[:_MAX_CARDS]
     if not lasting or lasting[0] in cards:
         return cards
+    # The longest-running ad replaces any card that duplicates it, except a featured ad.
     duplicates = [
         card for card in cards if has_face(card) and len(_distinct([card, lasting[0]])) == 1
     ]

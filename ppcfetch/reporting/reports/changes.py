@@ -38,7 +38,7 @@ from ppcfetch.tracking.phrases.keys import key_of
 from ppcfetch.verdicts import Verdict
 from ppcfetch.words import LOCALE, _, isolate, number, plain
 
-_MAX_BRIEF_ROWS = 2
+_MAX_SHORT_ROWS = 2
 """A rival that is not shown in detail gets at most this many rows."""
 _MAX_COLLAPSED_ROWS = 10
 """A rival shown in detail gets up to this many extra rows in an expandable section."""
@@ -101,7 +101,7 @@ class Change:
     ad_key: tuple[str, str, str] | None = None
     """The domain, advertiser ID and creative ID of an example ad."""
     paid_by: str = ""
-    """The example ad's advertiser, unless that advertiser acts for the rival."""
+    """Unused; kept for backward compatibility."""
     key: str = ""
     """Identifies the row when the author unticks it."""
     label: str = ""
@@ -109,9 +109,9 @@ class Change:
     sentence: str = ""
     """The whole change in words, if the change is a major move."""
     place: int = 0
-    """Its rank among the changes of all rivals."""
+    """The row's rank among the changes of all rivals; lower is more important."""
     former_keys: Collection[str] = ()
-    """What `key` may have been before the rules for phrases changed, or as a row of its own."""
+    """Keys that the row may have had before phrases were regrouped or rows were merged."""
     line: Line = Line("")  # noqa: RUF009 - it is frozen
     """The words that the client reads."""
     topics: Collection[int] = ()
@@ -123,7 +123,7 @@ class Change:
     event_ids: Sequence[int] = ()
     """The stored events that the row reports."""
     is_only_listed: bool = False
-    """Whether the row is an act that leads the report of another period."""
+    """Whether the row is an act that opens another period's report, and so not this one."""
     phrases: Mapping[str, str] = field(default_factory=dict, hash=False)
     """The new phrases that the row reports, keyed by their event, as in `event:12`."""
 
@@ -171,7 +171,7 @@ def read_changes(  # noqa: PLR0913 - its released arguments stay
     """
     query = BiggestEvents(
         {
-            rival: listed + _MAX_COLLAPSED_ROWS if rival in in_detail else _MAX_BRIEF_ROWS
+            rival: listed + _MAX_COLLAPSED_ROWS if rival in in_detail else _MAX_SHORT_ROWS
             for rival in rivals
         },
         period.first,
@@ -190,13 +190,13 @@ def read_changes(  # noqa: PLR0913 - its released arguments stay
     events_by_rival = group(ranked, lambda row: row.domain)
     # Only the rows that are listed in detail get an ad beside them.
     detailed = [events for domain, events in events_by_rival.items() if domain in in_detail]
-    brief_rows = (
-        events[:_MAX_BRIEF_ROWS]
+    short_rows = (
+        events[:_MAX_SHORT_ROWS]
         for domain, events in events_by_rival.items()
         if domain not in in_detail
     )
     others = chain(
-        *(events[listed : listed + _MAX_COLLAPSED_ROWS] for events in detailed), *brief_rows
+        *(events[listed : listed + _MAX_COLLAPSED_ROWS] for events in detailed), *short_rows
     )
     [with_ad] = news.detailed([row for events in detailed for row in events[:listed]])
     [without_ad] = news.detailed(list(others), ads=0)
@@ -204,6 +204,7 @@ def read_changes(  # noqa: PLR0913 - its released arguments stay
         _renamed(_without_current_count(in_tense_of(period, row, is_over=is_over)), names or {})
         for row in with_ad + without_ad
     ]
+    # Long quotations could reveal an unticked offer, so shorten them for those rivals.
     edited_domains = {key.partition("/")[0] for key in unticked}
     shown_rows = [
         _with_bare_messages(row) if row.domain.name in edited_domains else row for row in shown_rows
@@ -277,7 +278,7 @@ def _for_client(events: Sequence[Event]) -> list[Event]:
 
 
 def _with_arrivals_at_rivals(events: Sequence[Event]) -> Iterator[Event]:
-    """Flag the arrival of an advertiser with an act, so it joins that row and is no warning."""
+    """Flag "new advertiser" events to merge into that advertiser's act, instead of warning."""
     with_acts = {(event.domain, event.advertiser_id) for event in events if event.act}
     for event in events:
         has_act = (
@@ -288,7 +289,7 @@ def _with_arrivals_at_rivals(events: Sequence[Event]) -> Iterator[Event]:
 
 
 def _legacy_rows(merged: Iterable[Event]) -> Iterator[Event]:
-    """Yield what an earlier release listed: each price and ending alone, however few its ads."""
+    """Yield rows as old shared links show them: one per price change or ending, however small."""
     for row in merged:
         singles = row.parts if row.move and row.away_since else ()
         for event in fold_wordings(row.parts) if is_feed(row) else singles or (row,):
@@ -319,7 +320,7 @@ def _without_current_count(row: Event) -> Event:
 
 
 def _with_bare_messages(event: Event) -> Event:
-    """Return a row that quotes messages without their ads' other words, which may be unticked."""
+    """Quote a row's new slogans without the surrounding ad text, which may be unticked."""
     return replace(event, message_quote="", opened=[*map(_with_bare_messages, event.opened)])
 
 
@@ -383,6 +384,7 @@ def _build_row(row: Event, period: Period, unticked: Collection[str]) -> Change:
 
 
 def _keys_of_members(row: Event) -> list[str]:
+    """Return the current and former keys of every event merged into a row."""
     members = (row, *row.steps, *(row.opened if row.move else ()), *row.members)
     return list(
         dict.fromkeys(key for event in members for key in (_row_key(event), *_former_keys(event)))

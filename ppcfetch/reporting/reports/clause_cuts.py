@@ -26,6 +26,7 @@ def cut_clauses(body: HtmlElement, claims: Mapping[str, ToldClaim]) -> None:
     withdrawn = {ground for ground, claim in claims.items() if claim.withdrawn_on}
     for part in body.findall(".//*[@data-rests-on]"):
         grounds = claims.keys() & grounds_of_part(part)
+        # A `data-shared` element stays until all its claims are withdrawn.
         if grounds & withdrawn and (grounds <= withdrawn or "data-shared" not in part.attrib):
             part.drop_tree()
     for separator in body.xpath(_LEADING_SEPARATORS_XPATH):

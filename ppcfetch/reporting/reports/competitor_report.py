@@ -162,6 +162,7 @@ def read_competitor_report(
         is_over=is_over,
     )
     all_changes = [brief.edits.promote(_split_off_unconfirmed(rival)) for rival in all_changes]
+    # Leave out rows that are unticked, unconfirmed and not ticked, or newer than a legacy link.
     unconfirmed = (
         set() if brief.ticked is None else unconfirmed_keys(all_changes).difference(brief.ticked)
     )

@@ -53,10 +53,9 @@ class CurrentOffer:
     offer: Offer
     benefit: Benefit
     value: Decimal | None
-    """None for a perk, a "3 for 2", or a phrase with several prices."""
+    """The amount; None for a perk, a "3 for 2", or a phrase with several prices."""
     unit: str
-    """The value's unit, such as `£`, `$/month`, `%` or `days`. Without a value: a name, or
-    empty."""
+    """The unit, such as `£`, `$/month` or `%`. Without a value, this is a name or empty."""
     written: str
     """The amount as written in the ad; may be empty."""
     since: date | None
@@ -65,7 +64,7 @@ class CurrentOffer:
     rank: int = 1
     """The rank among the shop's offers with this benefit and unit; 1 is best for the buyer."""
     pin: str = ""
-    """The key under which a report's author has pinned it, perhaps with an earlier amount."""
+    """The key under which the offer, or its earlier amount, is pinned; empty if it is not."""
     last_seen: date | None = None
     """Its last day, if its ads no longer run but it is too early to say that it has ended."""
 

@@ -84,7 +84,7 @@ class SavedDraft:
 
 
 def is_moving(period: Period, today: date) -> bool:
-    """Return whether a period is "the last 30 days" or "this month" of today or a recent day."""
+    """Return whether a period is rolling: "the last 30 days" or "this month" as of a recent day."""
     is_past_month = _is_whole_month(period) and period.last < today
     return (
         (_is_30_days(period) or _is_month_so_far(period))

@@ -51,7 +51,7 @@ class Facts:
     ads: Sequence[StoredAd] = ()
     """Its newest distinct ads, if `with_newest_ads` has added them."""
     is_over: bool = False
-    """Whether the period is over for its reader, so that its average describes it."""
+    """Whether the period has ended for the reader. If so, pages show its average ad count."""
     payers: Mapping[str, str] = field(default_factory=dict, hash=False)
     """The names to print beside `ads`, by advertiser ID."""
     longest_id: str = ""
@@ -71,7 +71,7 @@ class Facts:
 
     @property
     def running_ads(self) -> int | None:
-        """The ad count on `day`; None if too far back for the archive, or lost in a removal."""
+        """The ad count on `day`; None if the archive has expired or removed that day's ads."""
         return self.activity.running_on(self.day)
 
     @property

@@ -3,7 +3,7 @@
 A *ground* is the key of one such fact, stored as text in the report's HTML:
 
 - `oak.example` is valid while that domain has been in the list without a break.
-- `event:12` is valid until that event is withdrawn, or claims less than the author read.
+- `event:12` is valid until that event is withdrawn, or revised to a weaker claim.
 - `use:AR01…` is valid while that advertiser or domain counts as having used the client's brand.
 - `mention:oak.example/mention7` is valid while an ad of that rival has the quoted text.
 - `fall:oak.example` is valid until a stop or cutback of that domain proves to be false.
@@ -27,7 +27,7 @@ from ppcfetch.reporting.reports.report import Brief, read_named
 from ppcfetch.tracking.phrases.moves import SETTLED, Move, MoveKind
 
 FALL, IDLE = "fall", "idle"
-"""The kinds of ground that figures depend on."""
+"""The prefixes of the grounds for "ads have dropped" and "no ads since"."""
 
 _NEW_TEXT_KINDS = frozenset({MoveKind.NEW_OFFER, MoveKind.NEW_AMOUNT, MoveKind.NEW_PHRASE})
 

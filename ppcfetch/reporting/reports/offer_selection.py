@@ -1,7 +1,7 @@
 """Query the offers that domains ("shops") advertised in a period; `offers` then loads their text.
 
 A topic is an offer's ID, a run is a range of days on which an advertiser showed the offer, and a
-move is a change such as a price cut. A benefit is a price, discount, trial or perk. Each offer gets
+move is a change such as a price cut. A benefit is a price, discount, trial or perk. Each offer has
 one row: its latest run in the period, preferably by an account of the domain's owner. Ads and moves
 are looked up only for the rows returned.
 
@@ -352,7 +352,10 @@ class OfferSelection:
         return self._select(_SELECT_ALL_OFFERS, self._domains, "-infinity")
 
     def stories(self, most: int, rivals: Collection[DomainName]) -> Sequence[Row[Any]]:
-        """Return major moves, running offers and then minor moves. Each row has the counts too."""
+        """Return up to `most` offers: major moves, then running offers, then minor moves.
+
+        Every row also has the totals `offers`, `stories` and `of_rivals` (major moves by state).
+        """
         before, names = self.period.first - DAY, list(map(str, rivals))
         return self._select(
             _SELECT_TOP_STORIES, self._domains, str(before), most=most, rivals=names
@@ -404,6 +407,7 @@ class OfferSelection:
     def _select(
         self, statement: TextClause, domains: Sequence[DomainName], steady_by: str, **extra: object
     ) -> Sequence[Row[Any]]:
+        """Execute a query. Runs unchanged since the day `steady_by` count as steady."""
         names = list(map(str, domains))
         shops = {"domains": names, "owners": [" ".join(self._owners[name]) for name in names]}
         result = self.connection.execute(

@@ -141,6 +141,7 @@ def read_steps(
     """
     sightings = _read_sightings(connection, list(offers), period)
     stories = _read_stories(connection, sightings, period)
+    # A chart ends with the offer's latest successor, which may be in another ad.
     final_offers = {offer: _offer_after(story[-1]) for offer, story in stories.items()}
     latest = sightings | _read_sightings(
         connection, list({*final_offers.values()} - {*sightings}), period

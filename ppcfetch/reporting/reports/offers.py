@@ -92,8 +92,7 @@ class Offer:
     former_topics: Collection[int] = ()
     """The topics that its phrases had under earlier grouping rules."""
     run: Run | None = None
-    """None if only third parties make the offer, or it ended or was replaced by the period's
-    end."""
+    """None if the owner does not make the offer at the period's end, even if others do."""
     phrase: str = ""
     """The part of `headline` that makes the offer, since one headline may make several."""
     payer: str = ""
@@ -112,6 +111,7 @@ class Offer:
         return now.role if now else None
 
     def _main_terms(self) -> tuple[Term | None, Term | None]:
+        """Return the (old, new) term that changed, or else the offer's only main amount as new."""
         # `terms` is missing only if external code constructed the offer.
         new = self.terms or read_terms(self.headline)
         old = self.old_terms or (read_terms(self.was) if self.was else None)
@@ -120,6 +120,7 @@ class Offer:
         if new is None or not new.amounts or len(new.of_role(new.amounts[0].role)) > 1:
             return None, None  # Of two prices, neither is the offer's value.
         now = new.amounts[0]
+        # Without an older phrase, use the former price that the ad itself states.
         is_cut_by_ad = self.state is OfferState.CHANGED and not old
         return Term(now.role, new.former) if is_cut_by_ad and new.former else None, now
 

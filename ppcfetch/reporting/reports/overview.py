@@ -55,8 +55,7 @@ class ListOffers:
     left_out: int
     """How many domains were skipped because the list has more than `COMPARED`."""
     shops: Sequence[Shop] = ()
-    """Each domain's offers at the period's end, clients first. An overview has only the first
-    few."""
+    """The domains' offers at the period's end, clients first; up to `_MAX_CHARTS` in overviews."""
     is_incomplete: bool = False
     """Whether a worker is still storing offers of these domains, as after an upgrade."""
 

@@ -35,8 +35,7 @@ _PUNCTUATION_XPATH = (
 )
 _QUOTE_PATTERN = re.compile("“[^”]*”")
 _LATER_CLAUSE_PATTERN = re.compile(r"“[^”]*”|(;(?:“[^”]*”|(?!\.†?\s*$)[^;“])*)")
-"""Captures a clause that starts with a semicolon. Quotations match only to skip their
-semicolons."""
+"""Captures a clause that starts with a semicolon, skipping semicolons inside quotations."""
 _FIRST_STEP_PATTERN = re.compile(r"(?:“[^”]*”|(?! for )[^;,])*")
 """Matches the text after a quoted offer, up to where later changes or other wordings begin."""
 
@@ -74,6 +73,7 @@ def cut_claims(body: HtmlElement, claims: Mapping[str, ToldClaim]) -> None:
         surviving_grounds = {ground for row in surviving if row <= grounds for ground in row}
         if not lost or (part in examples and all(claim.kind in ENDINGS for claim in lost)):
             continue
+        # Whether all of the element's withdrawn claims belong to rows that survive.
         is_covered = surviving_grounds.issuperset(grounds & withdrawn.keys())
         if grounds in surviving and part not in examples:
             _shorten(part, surviving[grounds])

@@ -102,8 +102,7 @@ class Brief:
     unticked: Collection[str] = ()
     """The keys of the rows about rivals that are left out."""
     ticked: Collection[str] | None = None
-    """The keys of the opt-in rows that are included. None (legacy) includes all unconfirmed
-    rows."""
+    """The keys of the ticked opt-in rows. None, in legacy links, admits all unconfirmed rows."""
     with_acts: bool = True
     """Whether to list launches, stops and the like, and the most advertised offers.
 
@@ -135,7 +134,7 @@ class Standing:
     new: int
     chapter: Chapter | None
     before: int | None = None
-    """The previous period's ad count; None if ads may have expired before we tracked the domain."""
+    """The previous period's ad count; None if ads may have expired before tracking began."""
 
 
 @dataclass(frozen=True, slots=True)

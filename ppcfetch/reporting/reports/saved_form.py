@@ -274,7 +274,7 @@ def _client_fields(fields: Fields) -> dict[str, str]:
 
 
 def _draft_fields(fields: Fields, *, can_edit: bool) -> dict[str, str]:
-    """Return the fields for a draft, which has names and pins only if the list is read-only."""
+    """Return a draft's fields. They include names and pins only if the user is no list editor."""
     return {field: value for field, value in fields.items() if not (can_edit and is_preset(field))}
 
 

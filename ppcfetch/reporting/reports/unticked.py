@@ -123,7 +123,7 @@ class Unticked:
         )
 
     def sift(self, connection: Connection, ads: Sequence[StoredAd]) -> Sequence[StoredAd]:
-        """Return the ads that show no offer, message or launch that is left out."""
+        """Return the ads that show no excluded offer or phrase, and are in no excluded launch."""
         if not self.keys:
             return ads
         keys = [
