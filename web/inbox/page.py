@@ -199,7 +199,10 @@ def _news_context(
 
 
 def _noticed_on(selection: Selection, event: Event) -> date | None:
-    """Return the day a drop in ads was detected, weeks after it began; None if not to be shown."""
+    """Return the day on which a stop or cutback was detected, often weeks after it happened.
+
+    Return None for other events, and if the user has selected news by date.
+    """
     is_late = event.kind in FALLS and not selection.span.first_day
     return archive_day(event.known_at) if is_late else None
 

@@ -23,7 +23,7 @@ from web.rendering.facts import show_side_by_side
 from web.rendering.uncharted import Uncharted, read_uncharted
 
 _MAX_ROWS = 6
-"""The limit applies separately to domains with a chart and to partly checked domains."""
+"""The table has up to this many domains with a chart, plus as many partly checked domains."""
 _SEE_NOTE = _("No chart yet: see the note at the top of this page.")
 
 
@@ -52,14 +52,14 @@ def read_busiest_rows(
     read = services().catalogue.read
     busiest, version = read(read_busiest_with_version, domains, viewer, today, most=_MAX_ROWS)
     incomplete = set(partly_read).intersection(domains)
-    partial = [DomainName(name) for name in partly_read if name in incomplete][:_MAX_ROWS]
+    top_incomplete = [DomainName(name) for name in partly_read if name in incomplete][:_MAX_ROWS]
     uncharted = {
         domain: replace(row, reason=_SEE_NOTE) if domain in explained else row
-        for domain, row in read_uncharted(partial).items()
+        for domain, row in read_uncharted(top_incomplete).items()
     }
     if not (count := len(busiest) + len(uncharted)):
         return None
-    shown, schedule = [*busiest, *map(str, partial)], site().schedule_every
+    shown, schedule = [*busiest, *map(str, top_incomplete)], site().schedule_every
     slowed = read(read_slowed_intervals, viewer, schedule, shown) if viewer else {}
     intervals = {name: duration(interval) for name, interval in slowed.items()}
     version = version, uncharted, intervals

@@ -71,7 +71,7 @@ class Gaps:
     under_way: int
     """The number of ads whose missing data has already been requested."""
     next_unread: Sequence[tuple[str, str]]
-    """The next batch of unread ads, as (domain or advertiser it is stored under, creative ID)."""
+    """The next unread ads, as (target, creative ID). A target is a domain or advertiser ID."""
     next_countries: Sequence[str]
     """The creative IDs of the next batch of ads without countries."""
     failed: int = 0

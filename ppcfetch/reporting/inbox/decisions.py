@@ -76,7 +76,7 @@ class Question:
     findings: Sequence[Finding] = ()
     """The finding about the advertiser first, then those about its look-alike domains."""
     is_namesake: bool = False
-    """Whether it has the brand word in its name and has long advertised, but never this domain."""
+    """Whether the company probably just shares the brand's name; see `Suspect.is_namesake`."""
 
     @property
     def suggested(self) -> Review | None:

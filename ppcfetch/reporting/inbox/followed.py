@@ -95,8 +95,7 @@ class Scope:
     longest_unchecked: timedelta = timedelta(0)
     """The age of the stalest domain's last check; decades if a domain was never checked."""
     partly_read: Sequence[str] = ()
-    """The domains whose first check stopped at its cost limit, those with most running ads
-    first."""
+    """The domains whose first check stopped at its cost limit, by descending running ads."""
 
     @property
     def count(self) -> int:

@@ -37,8 +37,8 @@ _UNLISTED = 0
 _EVENTS_PER_PAGE = 50
 """The page size if all news belongs to a single list."""
 _LISTS_PER_PAGE = 10
-_ROWS_PER_LIST, _MAX_WARNINGS, _MAX_ROUTINE = 6, 20, 8
-"""Limits per list on a page with several lists; see `_truncate`."""
+_ROWS_PER_LIST, _MAX_ROWS_WITH_WARNINGS, _MAX_ROUTINE = 6, 20, 8
+"""Limits per list on a page with several: rows, rows if warnings need more, and routine rows."""
 _LONG_ABSENCE, _MAX_OLD_EVENTS = timedelta(days=30), 5_000
 
 
@@ -187,7 +187,7 @@ def _truncate(news: ListNews) -> ListNews:
     last_warning = max(
         (index for index, event in enumerate(rows, 1) if is_warning(event)), default=0
     )
-    limit = max(_ROWS_PER_LIST, min(_MAX_WARNINGS, last_warning))
+    limit = max(_ROWS_PER_LIST, min(_MAX_ROWS_WITH_WARNINGS, last_warning))
     news = replace(news, biggest=min(limit, news.biggest))
     return replace(
         news,

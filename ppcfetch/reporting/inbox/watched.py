@@ -134,7 +134,7 @@ def read_feed_events(connection: Connection, user_id: int, age: timedelta) -> Se
 def _read_by_domain(
     connection: Connection, domains: Sequence[str], events: Sequence[Event], since: datetime
 ) -> Sequence[Watched]:
-    """Group events by domain. Domains without events come last, the failing ones leading."""
+    """Group events by domain, most important first; then failing domains, then quiet ones."""
     statuses = read_domain_statuses(connection, list(map(DomainName, domains)), since)
     began = read_tracking_began(connection, domains)
     merged = group(merge(events, folds_moves=False), lambda event: event.domain)

@@ -145,7 +145,7 @@ def write_body(service: Service, message: ChatMessage, data: Mapping[str, object
 
 
 def inert(text: str) -> str:
-    """Return text that looks the same, but cannot trigger a mention or form a link."""
+    """Return similar-looking text in which chat mentions and link markup have no effect."""
     return _neutralise_cached(text)
 
 
@@ -176,7 +176,7 @@ def _shorter_versions(message: ChatMessage) -> Iterator[ChatMessage]:
 
 
 def _drop_least_important(message: ChatMessage) -> ChatMessage:
-    """Drop the line with the highest rank, but drop notes before any warning."""
+    """Drop the line with the largest `rank` number, but drop notes before any warning."""
     last = max(reversed(message.ranked), key=lambda line: line.rank, default=None)
     if last is None or (last.is_warning and message.notes):
         return replace(message, notes=message.notes[:-1])

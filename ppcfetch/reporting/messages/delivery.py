@@ -123,7 +123,9 @@ class Outlet:
 
 
 def send_message(run: Run, *, database: Engine, steps: Steps, outlet: Outlet) -> Iterator[None]:
-    """Prepare and save a notification, yield to the worker, then send it. There may be none.
+    """Prepare and save a notification, yield to the worker, then send it.
+
+    The job ends early if there is nothing to report, or the subscription is paused or deleted.
 
     Raises: LeaseLost, Retryable, Permanent; `queue.outcome.decide` says what each means.
     """

@@ -53,7 +53,7 @@ class News(NamedTuple):
     has_checks: bool = False
     """Whether a domain is being checked, or is being read after a check later than `next_at`."""
     has_missed_checks: bool = False
-    """Whether sending now would report a domain as unchecked although its check is in progress."""
+    """Whether a domain that is being checked would be reported as unchecked if we sent now."""
     awaits_new_rules: bool = False
     """Whether an ongoing upgrade of the detection rules may invalidate an unreported change."""
 

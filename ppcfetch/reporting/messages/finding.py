@@ -208,7 +208,11 @@ class _Draft:
         return read_ranked_news(connection, query, viewer, beside=extra_events, adapt=self._adapt)
 
     def _adapt(self, events: Sequence[Event]) -> Sequence[Event]:
-        """Add client and rival roles. JSON webhooks also get events that a past stop implies."""
+        """Add client and rival roles to the events.
+
+        Events that an earlier stop explains are normally suppressed. A JSON webhook still gets them
+        for domains that have no other news.
+        """
         if self._is_json_webhook:
             with_news = {
                 event.domain
@@ -307,8 +311,8 @@ class _Draft:
         }
         introductions = rank(
             standing_event(domain, advertiser, self.now)
-            for domain, payers in self._introduced.items()
-            for advertiser in payers
+            for domain, advertisers in self._introduced.items()
+            for advertiser in advertisers
             if (domain, advertiser.advertiser_id) not in in_news
             if self._is_json_webhook or not _looks_like_owner(advertiser)
         )

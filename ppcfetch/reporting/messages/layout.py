@@ -75,8 +75,7 @@ class Item:
     line: Line = Line("")  # noqa: RUF009 - it is frozen
     """The event's text, which `worded` fills in only for the items that are shown."""
     is_rival: bool = False
-    """Whether the user follows the domain only as a rival, and so does not review its
-    advertisers."""
+    """Whether the user follows the domain only as a rival, whose advertisers need no review."""
 
     @property
     def shared_label(self) -> str:
@@ -121,6 +120,7 @@ def choose(ranked: Iterable[Item]) -> list[Item]:
     top_ids = set(map(id, _without_lesser_offers(top_events)))
     updates = [item for item in items if item.is_standing or id(item.event) in top_ids]
     for item in updates or (item for item in items if is_routine(item.event)):
+        # Cap the items of each row type, and the names in each list's shared row.
         limits: dict[tuple[str, ...], int] = {(item.shared_label,): MAX_DOMAINS}
         if item.shared_label:
             limits["shared", item.shared_label, item.list_name] = MAX_NAMES

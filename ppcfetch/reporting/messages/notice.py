@@ -22,6 +22,7 @@ MAX_FINDINGS = 20
 MAX_NAMES = 10
 """The maximum number of names listed in one sentence or row."""
 MAX_WORDS = 300
+"""The length limit of a quoted headline or description, in characters."""
 
 
 @dataclass(frozen=True, slots=True)

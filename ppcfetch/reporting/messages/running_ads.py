@@ -98,7 +98,7 @@ def _describe_omitted(omitted_count: int, changed_count: int) -> Iterator[str]:
 def read_differences(
     connection: Connection, subscription_id: int, today: date, without: Collection[DomainName] = ()
 ) -> Iterator[tuple[float, str]]:
-    """Yield (change in ads, domain name) for each big change, except for domains in `without`."""
+    """Yield (absolute change in ads, name) for each much-changed domain not in `without`."""
     followed = map(DomainName, connection.scalars(_SELECT_DOMAINS, {"id": subscription_id}))
     for name, activity in read_each_activity(connection, [*{*followed}.difference(without)]):
         if size := measure_difference(activity, _compare_last_30_days(activity, today)):

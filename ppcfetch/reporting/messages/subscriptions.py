@@ -230,7 +230,7 @@ class Subscriptions:
         return zone
 
     def add(self, user: int, choice: Choice, webhook: str | None = None) -> str | None:
-        """Add a subscription. Return the signing secret for a `webhook` URL, None for e-mail.
+        """Subscribe by e-mail or to a `webhook` URL. Return the webhook's signing secret, if any.
 
         Raises: NotAllowedNow with the reason.
         """

@@ -21,8 +21,7 @@ from ppcfetch.tracking.shares.consent import FirstCheck, describe_searches, read
 from ppcfetch.tracking.shares.watch_cost import describe_growth
 from ppcfetch.words import _, number, plural
 
-# Skips cost increases from before the subscription was created, and problems that had ended by
-# then.
+# Skips cost increases and resolved problems that predate the subscription.
 _SELECT_UNREPORTED = text(f"""
 SELECT domain, kind, payer, since, position, coalesce(reason, '') AS reason, chosen_interval
 FROM subscriptions JOIN watch_notices USING (user_id)

@@ -226,7 +226,7 @@ def _error_text(body: bytes) -> str:
 
 
 def _redact(reason: str, url: str) -> str:
-    """Shorten an error to one line without parts of the URL, which may be secret keys."""
+    """Shorten an error to one line without the URL, which servers echo and which may hold keys."""
     parts = urlsplit(url)
     pieces = re.split("[/&=]", f"{parts.path}/{parts.query}/{parts.username or ''}")
     sensitive = {part for part in pieces if len(part) >= MIN_SECRET_LENGTH}

@@ -1,8 +1,9 @@
 """Build the structured JSON that webhooks receive alongside a notification's text.
 
-`finding` requests one object per domain with news, and one per finding of a brand alert. Most
-arrays are cut to `MAX_NAMES` entries, with a `more_*` field that counts the remainder. A *wording*
-is a text that ads share, and a *move* is a change to a phrase or offer, such as a price cut.
+The module `finding` requests one object per domain with news, and one per result of a brand alert.
+Most arrays are cut to `MAX_NAMES` entries, with a `more_*` field that counts the remainder. A
+*wording* is a text that ads share, and a *move* is a change to a phrase or offer, such as a price
+cut.
 """
 
 from collections import defaultdict
