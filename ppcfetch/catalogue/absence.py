@@ -21,6 +21,8 @@ from ppcfetch.catalogue.words import count_ads
 from ppcfetch.days import archive_day
 from ppcfetch.words import _, day
 
+# One row about the ads that the searches in :answering covered but did not find in :placement:
+# their number, the time of the oldest result, and whether any result is old enough to refresh.
 _COUNT_ABSENT_ADS = f"""
 SELECT count(*) AS ads, CASE WHEN count(at) = count(*) THEN min(at) END AS oldest,
     bool_or((at > now() - CAST(:fresh AS interval)) IS NOT true) AS can_ask_again

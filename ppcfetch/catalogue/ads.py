@@ -87,8 +87,8 @@ LEFT JOIN LATERAL (
 """
 """Joins the ads in `kept` to their text (alias `said`) and their picture (alias `seen`)."""
 
-# One row per ad that follows the page token (:shown, :after, :creative). {shown} is the sort
-# column.
+# One row per ad after the page token (:shown, :after, :creative), sorted by the column {shown}.
+# {source} is `ads` or the collected ads, and {chosen} holds the other filters.
 _SELECT_OLDER_ADS = """
 SELECT kept.*, advertisers.name, {content} FROM (
     SELECT found.* FROM unnest(CAST(:formats AS smallint[])) AS wanted (format)
@@ -240,7 +240,7 @@ def list_ads(
     """Return one page of ads. An invalid page token is ignored.
 
     The ads of an advertiser with at most `few` ads in the domain are collected first. With a
-    period, only about `looked_at` ads are scanned, so even a short or empty page may have a next.
+    period, only about `looked_at` ads are scanned, so a short or empty page need not be the last.
     """
     collect = _is_small_advertiser(connection, query, few)
     read = partial(_read_rows, connection, query, collect=collect, count=limit + 1)
@@ -394,7 +394,7 @@ def _read_rows(
 
 
 def _is_small_advertiser(connection: Connection, query: AdQuery, few: int) -> bool:
-    """Return whether the query's advertiser has at most `few` ads and half of the domain's."""
+    """Return whether the query's advertiser has at most `few` ads, and no majority of all ads."""
     if query.advertiser_id is None:
         return False
     parameters = {"domain": query.domain.name, "advertiser": query.advertiser_id, "few": few}

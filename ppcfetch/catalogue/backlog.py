@@ -51,8 +51,8 @@ _COUNT_DOMAINS_BACKLOG = planned_once(
     _BACKLOG_SQL.format(chosen="domain = ANY(CAST(:domains AS text[]))")
 )
 
-# Counts the downloads of all domains until one with :pictures and :scripts pending is finished.
-# Domains are served round-robin, so each of the others gets at most as many requests meanwhile.
+# Counts the downloads, over all domains, that it takes to finish a domain with :pictures and
+# :scripts pending. Domains are served round-robin, so no other domain gets more meanwhile.
 _COUNT_QUEUED_REQUESTS = text("""
 SELECT coalesce(sum(least(pictures, :pictures)), 0) AS pictures,
     coalesce(sum(least(scripts, :scripts)), 0) AS scripts,

@@ -1,6 +1,8 @@
 """Select a cohort: the ads of a domain that started, or ended, within the same date range.
 
-The site uses cohorts to list and export the ads behind a launch or a stop.
+The site uses cohorts to list and export the ads behind news such as "Oak launched 25 ads". The
+table `ad_days` has daily counters of started and ended ads, and `ad_pauses` the gaps in their
+showing.
 """
 
 from collections.abc import Mapping

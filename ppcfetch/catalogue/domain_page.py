@@ -79,7 +79,7 @@ def read_details(
     """
     domain, as_of = page.domain, as_of_page(page, query.on)
     if query.on is None:
-        # Not a view of a past day, so apply takedowns and the currently running ads.
+        # Only the current view knows which ads are running, and which the archive has removed.
         as_of = replace(read_as_of(connection, domain), day=as_of.day, until=as_of.until)
         as_of = with_running(connection, domain, as_of)
     newest_query = AdQuery(domain, sort=AdSort.FIRST_SHOWN)
@@ -153,7 +153,8 @@ def read_recent_payer_ids(connection: Connection, domain: DomainName, as_of: AsO
 def as_of_page(page: DomainPage, on: date | None = None) -> AsOf:
     """Return the day that a page's numbers refer to: `on`, or that of the last complete check.
 
-    Using today would make ads look inactive merely because nobody has checked them since.
+    Today is only the fallback: it would make ads look inactive merely because nobody has checked
+    them since.
     """
     if on is not None:
         return AsOf.past(on)

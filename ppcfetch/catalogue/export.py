@@ -1,7 +1,7 @@
 """Export stored ads as CSV or JSON Lines, for downloads and the CLI.
 
-PostgreSQL's COPY writes the file into a spool at full speed, so that a slow download holds neither
-a database connection nor an old snapshot.
+PostgreSQL's COPY fills a temporary file at full speed, so that a slow download holds neither a
+database connection nor an old snapshot.
 """
 
 import re

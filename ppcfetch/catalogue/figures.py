@@ -155,12 +155,11 @@ class AsOf:
 
     day: date
     until: date = date.max
-    """Ads that started later are ignored. Unlimited by default, as a new check may be adding
-    ads."""
+    """Ads that started later are ignored. The default includes those that a new check adds."""
     taken_down_on: date | None = None
     """The day of an ongoing takedown."""
     removed_on: date | None = None
-    """The day of a takedown whose ads are still gone, even if new ads have ended it."""
+    """The day of a takedown whose ads have not returned, even if the domain now runs new ads."""
     running: RunningAds | None = field(default=None, compare=False)
     """Loaded by `ppcfetch.catalogue.running`; always None for a past day."""
 

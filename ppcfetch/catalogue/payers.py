@@ -96,6 +96,7 @@ class Payer:
     verdict: Verdict | None = None
     """None if neither a user nor the automatic rule has decided."""
     evidence: Evidence | None = None
+    """The basis of the verdict, or `OTHER_NAME` if there is only the hint in `named`."""
     named: DomainName | None = None
     """Another domain that it advertises and that matches its name."""
     set_by: int | None = None

@@ -16,7 +16,7 @@ _MAX_QUOTED_LENGTH = 40
 LOOKED_AT = 20_000
 """A page scans about this many ads at most when no counter or index can answer its filters.
 
-A period alone is counted exactly. This limits its count if combined with a view such as Active."""
+A period alone is counted exactly; combined with a filter such as "active", it needs a scan."""
 
 OVERLAPS = """
 (last_shown < CAST(:period_start AS timestamptz)) IS NOT TRUE

@@ -77,7 +77,7 @@ class Question:
 
 
 def read_older(connection: Connection, questions: Collection[Question]) -> Sequence[StoredAd]:
-    """Return a few older ads per query. Some only share a prefix, so group them by wording."""
+    """Return a few older ads per query. Some only begin alike; `wordings` separates those."""
     if not questions:
         return ()
     contents = [query.ad.content for query in questions]

@@ -34,8 +34,7 @@ CROSS JOIN LATERAL (
     WHERE domain = asked.domain AND advertiser_id = asked.advertiser_id AND day > bounds.quieter
 ) counted
 """  # noqa: S608 -- our own names
-"""Adds the active, new and quiet counts to a query over `domains` and a relation `asked`, which
-supplies `domain` and `advertiser_id`."""
+"""Adds the three counts to a query over `domains` and `asked (domain, advertiser_id)`."""
 
 _SELECT_FIGURES = text(f"""
 SELECT asked.domain, asked.advertiser_id, counted.*
@@ -48,7 +47,7 @@ JOIN domains ON domains.domain = asked.domain
 def figures_of_all(
     connection: Connection, domains: Iterable[DomainName], advertiser_id: str = ALL_ADVERTISERS
 ) -> Mapping[DomainName, Figures]:
-    """Return each domain's active, new and quiet counts, optionally for a single advertiser."""
+    """Return each domain's counts, optionally for one advertiser. The total (`held`) stays 0."""
     names = [domain.name for domain in domains]
     parameters = {"domains": names, "advertisers": [advertiser_id] * len(names)}
     return {

@@ -78,8 +78,7 @@ class Waiting:
     reason: WaitReason | None = None
     """The code of `error`."""
     awaits_visit: bool = False
-    """Whether opening the domain's page may move the check from the bulk to the interactive
-    pool."""
+    """Whether a visit to the page may move the check from the bulk to the interactive pool."""
 
     def needs_consent(self, now: datetime) -> bool:  # noqa: ARG002 - callers pass it
         """Return `for_consent`, whatever the time."""
@@ -352,7 +351,8 @@ class Choice:
 class DomainPage:
     """The data for a domain's page.
 
-    During a check only the progress is reloaded: the fields up to `previews`, and those marked so.
+    During a check, only the *progress* is reloaded: the fields up to `previews`, and the later
+    fields that are described as part of it.
     """
 
     domain: DomainName

@@ -41,7 +41,7 @@ from ppcfetch.domains.domain_name import DomainName
 
 PAYERS = 50
 FEW_PAYERS = 15
-"""The lower limit on advertisers, used when each one needs the counters of many days."""
+"""Replaces `PAYERS` as the limit when each advertiser needs the counters of many days."""
 _CURRENT_KINDS = frozenset({Shown.RUNNING, Shown.ACTIVE})
 
 

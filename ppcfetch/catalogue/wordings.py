@@ -22,8 +22,7 @@ from ppcfetch.catalogue.views import Content, Outline, StoredAd
 from ppcfetch.text.folding import wording_key
 
 ALIKE_BITS = 4
-"""Pictures count as the same, perhaps re-encoded, if their hashes differ in at most so many
-bits."""
+"""Hashes that differ in at most this many bits show the same picture, perhaps re-encoded."""
 _HASH_MASK = 2**64 - 1
 MAX_PLACE_LENGTH = 60
 _NUMBER_PATTERN = re.compile(r"\d+")

@@ -79,11 +79,13 @@ class Record:
     established_since: datetime | None = None
     """When the domain's first established advertiser began."""
     early_share: float = 0
-    """Its fraction of the ads begun over half a year before its last. Set only if `may_be_main`."""
+    """Like `share`, but ignoring ads that began in its last half year or later.
+
+    It is loaded only if `may_be_main`."""
     tracked_since: datetime | None = None
     """When the domain's first check was requested."""
     came_later: bool = False
-    """Whether the first check missed the advertiser. It may be older, as ads are listed late."""
+    """Whether the first check missed the advertiser, which the archive may have listed late."""
 
     @property
     def paid_for(self) -> timedelta:
@@ -204,9 +206,11 @@ def suggest(record: Record, other_domains: int) -> Verdict:
     """Return the likeliest verdict, given how many other domains the advertiser has ads for."""
     if record.proof:
         return Verdict.OWN
+    # A recent arrival needs the exact name, most of the ads and some history to be the owner.
     if record.is_unfamiliar:
         is_owner = record.likeness is Likeness.SAME and record.has_most_ads
         return Verdict.OWN if is_owner and record.paid_for >= SETTLED else Verdict.OTHER
+    # Small advertisers are unrelated, and so are short-lived ones without the exact name.
     if record.share < LARGE or not (record.is_established or record.likeness is Likeness.SAME):
         return Verdict.OTHER
     if record.likeness or (record.has_most_ads and other_domains < AGENCY):

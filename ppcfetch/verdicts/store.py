@@ -61,7 +61,7 @@ ON CONFLICT (domain, advertiser_id, set_by) DO UPDATE SET
     verdict = excluded.verdict, set_at = excluded.set_at
 WHERE verdicts.set_at < excluded.set_at
 """)
-_DELETE_OTHER_VERDICTS = text("""
+_DELETE_MARKED_OTHER = text("""
 DELETE FROM verdicts WHERE advertiser_id = :advertiser AND verdict = 'other'
 RETURNING domain, set_by
 """)
@@ -170,7 +170,10 @@ def has_verdict_sql(domain: str, advertiser: str, person: str) -> str:
 def change_own_verdicts(
     connection: Connection, domain: DomainName, said: Mapping[str, Verdict | None], user_id: int
 ) -> None:
-    """Store a user's verdicts by advertiser ID; None removes one. Advertisers need no ads."""
+    """Store a user's verdicts by advertiser ID, even for advertisers without ads on the domain.
+
+    A value of None in `said` deletes the verdict.
+    """
     current = {key: dated[0] for key, dated in own_verdicts(connection, domain, user_id).items()}
     for advertiser_id, verdict in sorted(said.items()):
         if verdict is not current.get(advertiser_id):
@@ -179,7 +182,7 @@ def change_own_verdicts(
 
 def remove_marks(connection: Connection, advertiser_id: str, action: OperatorAction) -> int:
     """Delete and audit all "somebody else" verdicts on an advertiser. Return how many, maybe 0."""
-    removed = connection.execute(_DELETE_OTHER_VERDICTS, {"advertiser": advertiser_id}).all()
+    removed = connection.execute(_DELETE_MARKED_OTHER, {"advertiser": advertiser_id}).all()
     for row in removed:
         note_removed_mark(connection, action, (row.domain, advertiser_id), row.set_by)
     return len(removed)

@@ -97,8 +97,7 @@ class AdPage:
     lacks_words: bool = False
     """Whether the ad's picture waits for OCR, and an OCR process is running."""
     awaits_content: bool = False
-    """Whether the download or OCR of its content is next in line, because somebody opened the
-    ad."""
+    """Whether the download or OCR of its content has priority, because a user opened the ad."""
     advertiser: Advertiser | None = None
     details_failure: str = ""
     """Why the details could not be read within the last hour."""
@@ -148,6 +147,7 @@ def read_ad(connection: Connection, advertiser_id: str, creative_id: str) -> AdP
         old_details_at=details_row.old_at,
         details_failure=public_error(details_row.failure).rstrip("."),
         lacks_words=lacks_words,
+        # Opening an ad sets `asked_at` for the download, and priority 0 for OCR.
         awaits_content=bool(
             content and (content.asked_at or (lacks_words and content.priority == 0))
         ),

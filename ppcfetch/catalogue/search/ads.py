@@ -203,6 +203,7 @@ def read_gaps(
     With `is_cut`, the results already say that there are more than were counted.
     """
     parameters = _query_parameters(search, resolved)
+    # Exclusions, signs and phrases are tested on a limited number of candidates.
     if not is_cut and (
         search.excluded
         or signs_in(search.typed)
