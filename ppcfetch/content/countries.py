@@ -154,6 +154,7 @@ def _search_next_page(
     # The Unix time that the search has gone back to. At the end of the results it is -1, which also
     # rules out undated ads, whose time counts as 0.
     reached_at = -1 if page.next_cursor is None else back_to.timestamp() if back_to else None
+    # The placement is finished once all ads are found or passed, or at the page limit.
     if (
         len(listed) == len(ads)
         or (

@@ -63,8 +63,9 @@ def read_details(
 ) -> Iterator[None]:
     """Fetch and store the details of one ad.
 
-    If the provider returns no details, the job still succeeds, so as not to concern operators. The
-    error is saved in the job's checkpoint, for the ad's web page to show.
+    If our data provider returns no details, the job still succeeds, so that operators see no
+    failure. The error is saved in the job's checkpoint, for the ad's web page to show.
+
     Raises: LeaseLost, Retryable, Permanent; `queue.outcome.decide` says what each means.
     """
     ad = dict(run.lease.job.task)

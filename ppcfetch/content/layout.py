@@ -33,7 +33,9 @@ _MID_WORD_BREAK_PATTERN = re.compile(
     rf"(?<=\w-)\n(?!(?:and|or|und|oder|en|of|och|og|eller|ja) )|(?<={_UNSPACED})\n(?![-–|] )"
     rf"|(?<![-–|])\n(?={_UNSPACED})"
 )
-"""A line break that stands for no space, as in "low-/cost", but not in "pre-/and post-sale"."""
+"""A line break that needs no space: in unspaced scripts, or after a hyphen as in "low-cost".
+
+A hyphen before "and" or "or" ends a word, as in "pre- and post-sale"."""
 _MARGIN_TOLERANCE = 20
 """By how many pixels letters at the same margin may differ; logos are wider."""
 _SITELINK_GAP = 20

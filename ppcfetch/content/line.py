@@ -20,8 +20,9 @@ from ppcfetch.queue.job import Job
 LANES = 2
 """How many domains are downloaded concurrently in the background, per route to the archive."""
 JOBS_A_LANE = 3
-"""The job limit per slot. It counts postponed jobs, or an outage would give every domain one."""
+"""The job limit per slot, including postponed jobs, which would otherwise pile up in an outage."""
 
+# The redundant `kind <> 'walk'` matches the condition of a partial index on `jobs`.
 _ACTIVE_JOB_SQL = "kind = 'previews' AND state IN ('queued', 'running') AND kind <> 'walk'"
 _WAITING_SQL = f"""
 due_at <= statement_timestamp()
@@ -44,8 +45,7 @@ WHERE domain = :domain
 """)
 
 # Returns one waiting domain per free slot; a postponed job occupies no slot. A job requeues its
-# domain when it ends. If the job dies or is cancelled instead, the domain is due again in six
-# hours.
+# domain when it ends. If it dies or is cancelled instead, the domain is due again in six hours.
 _TAKE_NEXT_DOMAINS = text(f"""
 UPDATE preview_backlog SET due_at = clock_timestamp() + interval '6 hours'
 WHERE domain = ANY(ARRAY(

@@ -53,31 +53,31 @@ PROFILE = "profile"
 """The kind of job that reads what the archive says about an advertiser's account."""
 
 JOBS_AT_ONCE = 10
-"""The maximum number of active jobs that one user may request in each pool."""
+"""How many active jobs of these kinds a user may have in each pool, interactive or bulk."""
 ADS_AT_ONCE = 100
 """The maximum number of ads that one request can prioritise."""
 DETAILS_AT_ONCE = 200
 """The maximum number of ads in one request for details."""
 
-_BULK_DETAILS_PREFIX = "ads of "
-"""A job for many ads' details has the kind `COUNTRIES` and the subject "ads of <advertiser ID>"."""
+_BATCH_JOB_PREFIX = "ads of "
+"""A batch job reads many ads' details, with the kind `COUNTRIES` and the subject "ads of AR…"."""
 
 BEING_ASKED_ABOUT = f"""
 SELECT subject FROM jobs
 WHERE kind = 'details' AND state IN ('queued', 'running') AND kind <> 'walk'
 UNION ALL
 SELECT jsonb_array_elements_text(task -> 'creatives') FROM jobs
-WHERE kind = 'countries' AND subject = '{_BULK_DETAILS_PREFIX}' || CAST(:advertiser AS text)
+WHERE kind = 'countries' AND subject = '{_BATCH_JOB_PREFIX}' || CAST(:advertiser AS text)
     AND state IN ('queued', 'running') AND kind <> 'walk'
 """  # noqa: S608 -- our own text
-"""Selects the IDs of ads with an active details job; of bulk jobs, only `:advertiser`'s count."""
+"""Selects the ads of all active single-ad details jobs, and of `:advertiser`'s batch jobs."""
 
 ASKED_IN_VAIN = f"""
 SELECT jsonb_array_elements_text(checkpoint -> 'skipped') FROM jobs
-WHERE kind = 'countries' AND subject = '{_BULK_DETAILS_PREFIX}' || CAST(:advertiser AS text)
+WHERE kind = 'countries' AND subject = '{_BATCH_JOB_PREFIX}' || CAST(:advertiser AS text)
     AND state = 'done' AND finished_at > now() - interval '1 hour'
 """  # noqa: S608 -- our own text
-"""Selects the ads of `:advertiser` whose details a bulk job failed to get in the last hour."""
+"""Selects the ads of `:advertiser` whose details a batch job failed to get in the last hour."""
 
 # This lock prevents duplicates: it is held from looking for an active job until a new one commits.
 _LOCK_KEY_SQL = (
@@ -118,7 +118,8 @@ SELECT NOT EXISTS ({DETAILS_FAILURE}) AND NOT EXISTS (
 
 _SELECT_PENDING_ADS = text(BEING_ASKED_ABOUT)
 
-# Pages that a user's jobs still need. The allowance already counts those read, at least one a job.
+# Counts the pages that a user's jobs still need. The daily allowance has already been charged for
+# the pages read, and for at least one per job.
 _COUNT_RESERVED_PAGES = text("""
 SELECT coalesce(sum(jsonb_array_length(task -> 'creatives') - CAST(greatest(pages, 1) AS int)), 0)
 FROM jobs WHERE pool = 'bulk' AND requester = :requester AND state IN ('queued', 'running')
@@ -140,7 +141,7 @@ def queue_previews(
     requester: str = PREVIEWS,
     pool: Pool = Pool.BULK,
 ) -> int | None:
-    """Give a domain a preview job without waiting; return its ID, or None if nothing is due."""
+    """Return the ID of a preview job that skips the waiting domains; None if nothing is due."""
     job = NewJob(PREVIEWS, {"domain": domain}, domain, requester, pool)
     return _put_once(connection, job) if _requeue_domain(connection, domain, window).due else None
 
@@ -156,7 +157,7 @@ def queue_next(connection: Connection, lanes: int = LANES) -> int:
 
 
 def catch_up(database: Engine, lanes: int = LANES) -> int:
-    """Periodically fill preview slots left free, as by an upgrade or a postponed job."""
+    """Fill preview slots that an upgrade or a postponed job left free. Called periodically."""
     with translated(), database.begin() as connection:
         return queue_next(connection, lanes)
 
@@ -178,6 +179,7 @@ def queue_countries(
 
     `placements` are searched automatically. If empty, a result for any country is enough.
     """
+    # An active job without placements is automatic, and already does this work.
     if unknown_placements(connection, domain, placements, window, only_active=True) and all(
         job.placements for job in _lock_placement_jobs(connection, domain)
     ):
@@ -304,7 +306,7 @@ class ContentRequests:
         `DETAILS_AT_ONCE`, and ads in progress, are skipped. Return whether any ad was queued.
         Raises: BudgetUsed; NotAllowedNow if the user has too many active requests.
         """
-        subject, requester = f"{_BULK_DETAILS_PREFIX}{advertiser_id}", _requester(person)
+        subject, requester = f"{_BATCH_JOB_PREFIX}{advertiser_id}", _requester(person)
         with translated(), self._engine.begin() as connection:
             for lock in (requester, subject):
                 connection.execute(_LOCK_SUBJECT, {"kind": COUNTRIES, "subject": lock})

@@ -109,8 +109,7 @@ class PictureReader:
         lines = [_to_line(row, words_by_row.get(index, ())) for index, row in enumerate(rows)]
         fields = fields_of([replace(line, is_right_to_left=is_rtl) for line in lines])
         if fields and fields.display_url and confidence_in(url_words) < MIN_OF_ADDRESS:
-            # Drop a doubtful URL. A non-Latin ad keeps the host: Latin models only fail on its
-            # path.
+            # Drop a doubtful URL. In a non-Latin ad, blame the path and keep the host.
             host, slash, _ = fields.display_url.partition("/")
             has_foreign_path = slash and attempt.model not in WRITING_SYSTEMS[LATIN]
             fields = replace(fields, display_url=host if has_foreign_path else None)

@@ -52,7 +52,7 @@ _OCR_MODEL_COLUMNS = ("read_by", "unread", "tried_version", "tried_models")
 _OCR_COLUMNS = ("to_transcribe", "transcribe_at", "picture_text", *_OCR_MODEL_COLUMNS)
 _CONTENT_COLUMNS = (*_TEXT_COLUMNS, "source", "picture", "look", *_OCR_COLUMNS, "earlier")
 """The columns that keep their values when a download fails."""
-_STATUS = (
+_ATTEMPT_COLUMNS = (
     "state",
     "problem",
     "tries",
@@ -62,7 +62,7 @@ _STATUS = (
     "asked_at",
     "priority",
 )
-_COLUMNS = (*_CONTENT_COLUMNS, *_STATUS, "wording", "named_domain")
+_COLUMNS = (*_CONTENT_COLUMNS, *_ATTEMPT_COLUMNS, "wording", "named_domain")
 
 _INSERT_PICTURES = text("""
 INSERT INTO pictures (hash, body, width, height) VALUES (:hash, :body, :width, :height)
@@ -229,7 +229,7 @@ def _build_row(
 def _merge_content(
     before: Mapping[str, Any], content: AdContent, *, same_address: bool
 ) -> dict[str, Any]:
-    """Apply new content to an ad's columns. A changed picture clears the old text."""
+    """Overwrite only what the new content replaces. A changed picture clears the old text."""
     values = {name: before[name] for name in _CONTENT_COLUMNS}
     words, picture = content.words, content.picture
     if picture is not None:

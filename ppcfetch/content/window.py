@@ -1,8 +1,9 @@
 """Choose which of a domain's ads have their previews downloaded, and in which order.
 
 A preview is the script or picture with an ad's text and appearance. Ads that a user has opened are
-always downloaded. The parameter `window` limits how many others are; up to a quarter of that limit
-is reserved for new ads. `Priority` gives the order, and `previews` does the downloads.
+always downloaded. The parameter `window` limits the automatic downloads, mainly of active ads
+(shown within 30 days); up to a quarter of it is reserved for new ads. `Priority` gives the order,
+and the module `previews` does the downloads.
 
 "Other" advertisers are those that are new or are not the domain's owner. Their ads are taken
 round-robin, so that a large advertiser cannot crowd out a small one.

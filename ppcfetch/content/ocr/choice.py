@@ -176,7 +176,7 @@ class Models:
 
 
 def is_legible(row: Sequence[Found], least: float = MIN_OF_ROW) -> bool:
-    """Return whether a row has confidence `least`, no skipped text and no long unreadable word."""
+    """Return whether a row's confidence reaches `least`, with no gap or long unreadable word."""
     unreadable = (word.box for word in row if word.confidence < NO_IDEA)
     is_whole = all(right - left < 1.5 * (bottom - top) for left, top, right, bottom in unreadable)
     return is_whole and confidence_in(row) >= least and all(word.text != LEFT_OUT for word in row)

@@ -107,8 +107,8 @@ class DomainList:
         self._source = open_source(self.text, self._requested)
         results = self._scan_tables() if self._source.tables else self._scan_lines()
         while batch := list(islice(results, BATCH)):
-            unknown_tlds = [item.unless_stored for _line, item in batch if item.unless_stored]
-            stored_domains = self.stored(unknown_tlds) if unknown_tlds else ()
+            doubtful = [item.unless_stored for _line, item in batch if item.unless_stored]
+            stored_domains = self.stored(doubtful) if doubtful else ()
             for line, item in batch:
                 entry = Entry(line, item.domain, item.reason, item.is_rival)
                 if item.unless_stored and item.unless_stored in stored_domains:
@@ -252,8 +252,8 @@ class DomainList:
                 tally.add(index, self._domains(cell))
             line += cell.count("\n") * step
 
-    def _explain_no_domain(self, cells: Sequence[str], chosen: Collection[int]) -> Finding:
-        text = " ".join(cell for index, cell in enumerate(cells) if index in chosen).strip()
+    def _explain_no_domain(self, cells: Sequence[str], selected: Collection[int]) -> Finding:
+        text = " ".join(cell for index, cell in enumerate(cells) if index in selected).strip()
         reason = free_text.nothing_in(text).reason if text else None
         if others := free_text.domains_in(" ".join(cells)):
             elsewhere = _("{} is in another column.").format(others[0].unicode)
@@ -293,7 +293,7 @@ class DomainList:
             self._warnings.append(warning.format(number(line), short(text.strip()), item.domain))
 
     def _record_guessed_names(self, text: str) -> None:
-        """Record names that depend on the guessed encoding, even through apparent punctuation."""
+        """Record domain-like words with non-ASCII letters or punctuation, which may be garbled."""
         for word in _ASCII_WORD.findall(text):
             is_guessed = not word.isascii() and free_text.may_have_domain(word)
             if is_guessed and len(self._guessed_names) <= MAX_NAMES:

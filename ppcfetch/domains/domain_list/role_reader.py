@@ -120,6 +120,7 @@ class RoleReader:
         role_text, row = layout.role_in(cells), " ".join(cells)
         # The row's cells in yes/no columns, such as "Competitor?".
         flags = {i: "".join(cells[i : i + 1]).strip() for i in layout.marks}
+        # A "no" counts only if neither the role column nor a "yes" gives a role.
         roles = {role_of_cell(role_text), *_roles_from_yes(flags, layout)} - {
             None
         } or _roles_from_no(flags, layout)
@@ -222,13 +223,13 @@ def _line_name(line: int) -> str:
 
 
 def _roles_from_yes(flags: Mapping[int, str], layout: Layout) -> set[bool | None]:
-    """Return the roles marked "yes". Skip a plural "Competitors", which may mean "has some"."""
+    """Return the roles marked "yes", except under "Competitors", where it may mean "has some"."""
     columns = (i for i, cell in flags.items() if says_yes(cell))
     return {layout.marks[i] for i in columns if not names_several(layout.names[i])}
 
 
 def _roles_from_no(flags: Mapping[int, str], layout: Layout) -> set[bool | None]:
-    """Return the opposites of roles marked "no". Skip "New client": it may be an old client."""
+    """Return the roles implied by a "no": under "Client" a rival, under "New client" nothing."""
     columns = (i for i, cell in flags.items() if says_yes(cell) is False)
     # A dash may also mean "unknown", so it never implies a rival.
     columns = (i for i in columns if layout.marks[i] or flags[i].strip("-\u2013"))
