@@ -56,7 +56,7 @@ class ActiveLease:
 
     @property
     def has_had_its_turn(self) -> bool:
-        """Whether a suspect has stored a step and run long enough to let the next suspect run."""
+        """Whether a repeat suspect has saved a step and run long enough to yield to the next."""
         ran_long_enough = self._now() - self.began >= self._limits.renew.total_seconds()
         return self._lease.crashes_often and self.pages > 0 and ran_long_enough
 

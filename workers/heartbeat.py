@@ -102,9 +102,9 @@ class Heartbeat:
             self._acks.renew([run.delivery.token for run in live_runs])
 
     def _refund_starts(self, runs: Sequence[ActiveLease]) -> None:
-        """Uncount these runs at shutdown, so that a later SIGKILL is not blamed on the jobs.
+        """At shutdown, refund the runs' starts, so a later SIGKILL is not blamed on the jobs.
 
-        Each lease counts as a start, and a job with too many unrefunded starts is given up.
+        Each lease counts as a start, and a job with too many unrefunded starts fails permanently.
         """
         to_refund = [run.lease for run in runs if _refund_key(run) not in self._refunded]
         if not to_refund:

@@ -60,7 +60,7 @@ class PauseWatcher:
         self._has_polled, self._skipped_polls = True, 0
 
     def is_paused(self) -> bool:
-        """Return whether the pool is paused, after asking again if polls have been skipped."""
+        """Return whether the pool is paused, polling first if any polls were skipped."""
         if self._skipped_polls:
             self.poll()
         return self.paused.is_set()

@@ -119,7 +119,7 @@ class Receiver:
         return claimed
 
     def _record_first_seen(self, batch: Sequence[PendingDelivery]) -> None:
-        """Record when each delivery was first seen with its current token.
+        """Record when each delivery was first seen under its current owner and count.
 
         At start-up, deliveries under our consumer name were left by an earlier process, so they
         count as infinitely old.

@@ -17,7 +17,7 @@ from workers.active_leases import ActiveLeases
 
 
 class Repair:
-    """Repairs in each of `Receiver`'s scans for a while, as other workers may reconnect later."""
+    """Repeats the repair for one heartbeat interval, as other workers may reconnect later."""
 
     def __init__(self, ports: WorkerPorts, *, leases: ActiveLeases, limits: Limits) -> None:
         self._ports = ports
@@ -52,7 +52,10 @@ class Repair:
             self._has_run = True
 
     def left_behind(self, deliveries: Sequence[Delivery]) -> list[Delivery]:
-        """Return this worker's stranded deliveries, given deliveries that it is not working on."""
+        """Return the deliveries to recover now: this worker's own, while a repair is active.
+
+        The caller must exclude the deliveries of running jobs.
+        """
         return [
             delivery
             for delivery in (deliveries if self._has_run else ())

@@ -79,7 +79,7 @@ class Lease:
     recovered_from: str | None = None
     """The consumer whose lease on the job had expired; None if the job was queued."""
     crashes_often: bool = False
-    """Whether the job has lost several workers lately. Saving a step does not clear this."""
+    """Whether the job's workers have crashed repeatedly of late, even if it saved steps."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -99,7 +99,10 @@ class Absence:
 
 
 class RefusalReason(StrEnum):
-    """Why a job was not leased. `outcome.ANSWERS` says what then happens to the delivery."""
+    """Why a job was not leased. `outcome.ANSWERS` says what then happens to the delivery.
+
+    `SETTLED` means that the job has already ended, and `EXHAUSTED` that it reached `max_starts`.
+    """
 
     HELD = "held elsewhere"
     OTHER_POOL = "row names another pool"

@@ -73,7 +73,7 @@ class Stopped:
 
 @dataclass(frozen=True, slots=True)
 class WaitForPermit:
-    """Requeue the job until the rate limit allows a request; keep its turn and last error."""
+    """Requeue the job until the rate limit allows a request; keep its position and last error."""
 
     checkpoint: Mapping[str, object] | None = field(default=None, hash=False)
 
@@ -85,7 +85,7 @@ class HandBack:
 
 @dataclass(frozen=True, slots=True)
 class Spill:
-    """The job ran too long, say for 20 pages: requeue it in the low-priority bulk pool."""
+    """The run used up its page or time budget: requeue the job in the low-priority bulk pool."""
 
 
 @dataclass(frozen=True, slots=True)

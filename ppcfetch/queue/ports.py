@@ -63,7 +63,7 @@ class Jobs(Protocol):
         ...
 
     def refund_starts(self, leases: Sequence[Lease]) -> None:
-        """Uncount each lease's start, at most once, so that a shutdown counts as no crash."""
+        """Undo the start that each lease counted, once, so a shutdown is not seen as a crash."""
         ...
 
     def settle(self, outcomes: Sequence[tuple[Lease, Outcome]]) -> frozenset[int]:
@@ -169,7 +169,7 @@ class Due(Protocol):
         ...
 
     def epoch(self) -> str:
-        """Return the epoch, a fixed random value whose absence from Redis reveals data loss."""
+        """Return the epoch, a stored random value whose absence from Redis reveals data loss."""
         ...
 
 
@@ -248,5 +248,5 @@ class StreamMaintenance(Protocol):
         ...
 
     def forget_consumers(self) -> Sequence[str]:
-        """Remove unused consumers that hold nothing and were idle a day; return their names."""
+        """Remove consumers idle for a day with no messages or process; return their names."""
         ...

@@ -1,4 +1,4 @@
-"""Record how runs of jobs ended, and acknowledge their Redis messages. Called by workers.
+"""Record how job runs ended, and acknowledge their Redis messages. Called by workers.
 
 To *settle* a run is to write its outcome, such as `Done`, to the job's row in PostgreSQL, and then
 to acknowledge its delivery (the stream message that the worker holds for the job). If the outcome

@@ -46,6 +46,7 @@ class SweepReport:
     pruned: int = 0
     alerts: int = 0
     wordings: int = 0
+    """The work done in deriving events, such as changed offers, from saved ads."""
 
 
 def nothing_scheduled() -> int:

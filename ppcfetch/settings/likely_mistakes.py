@@ -23,7 +23,7 @@ _OPEN_VALUES = {
     "registration": {"open"},
     "public": {"true", "1", "yes", "on"},
 }
-"""The values of each setting that give anonymous visitors access."""
+"""The values of each setting that open the site to the public."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,6 +77,7 @@ def harm_of(slip: Slip, settings: Mapping[str, Any], *, is_real: bool) -> str | 
         return None
     actual = settings[slip.name]
     if slip.name in _OPEN_VALUES:
+        # `public` is None when unset, which opens the site unless its ads are real.
         is_open = str(actual).lower() in _OPEN_VALUES[slip.name] or (actual is None and not is_real)
         wants_open = slip.meant.lower() in _OPEN_VALUES[slip.name]
         return "The site would be open to strangers." if is_open and not wants_open else None
@@ -87,6 +88,7 @@ def harm_of(slip: Slip, settings: Mapping[str, Any], *, is_real: bool) -> str | 
         return "Data would be deleted too early." if wants_more else None
     if slip.name in {"data_dir", "database_url"}:
         folder = settings["data_dir"]
+        # Harmful if the mistake leaves ppcfetch with an empty default or unexpanded folder.
         is_unset = str(actual) in {"None", "var"} or not _is_expanded(folder) or "${" in slip.meant
         is_empty = settings["database_url"] is None and not is_in_use(folder)
         if is_unset and is_empty and slip.meant.removeprefix("./") != "var":

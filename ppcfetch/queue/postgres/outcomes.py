@@ -83,7 +83,7 @@ class _RowChange(NamedTuple):
     waits: bool = False
     """Whether the job must wait for admission to the stream again; see `admission`."""
     needs_permit: bool = False
-    """Whether the job waits for the rate limit. Other waiting jobs lose their queue position."""
+    """Whether the job waits for the rate limit, which lets it keep its queue position."""
     checkpoint: Mapping[str, object] | None = None
     needs_consent: bool = False
     """Whether the job stopped at its spending limit, so a user must agree to continue."""

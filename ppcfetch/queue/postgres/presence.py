@@ -135,7 +135,7 @@ class Sessions:
     def lacks(self, key: int, *, locked_on: datetime | None, heard_at: datetime | None) -> bool:
         """Return whether a worker's lock is gone, and no server restart or crash explains that.
 
-        `heard_at` is when the worker last held the lock, and `locked_on` is the server's start time
+        `heard_at` is when the worker last reported in, and `locked_on` is the server's start time
         as recorded then. If `heard_at` is None, server crashes are ignored.
         """
         has_crashed = bool(heard_at and self.reset_at and self.reset_at >= heard_at)

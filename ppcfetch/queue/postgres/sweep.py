@@ -187,7 +187,7 @@ def _holder_parameters(holder: Holder) -> dict[str, str | int]:
 
 
 def read_epoch(engine: Engine) -> str:
-    """Return the epoch, a random value that the first migration generated.
+    """Return the epoch, a random value set by the first migration and by each restore.
 
     Redis stores a copy, whose absence shows that Redis has lost its data.
     Raises: ConfigurationError if the database has no epoch.

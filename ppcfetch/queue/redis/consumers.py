@@ -55,8 +55,8 @@ class Consumer:
 def consumers_of(client: Redis, keys: Keys, pool: Pool) -> list[Consumer]:
     """Return the consumers of one pool; those that never received anything may be missing.
 
-    Before Redis 7.2, `idle` counts from the last successful read; since 7.2, from the last
-    attempt.
+    Before Redis 7.2, `idle` counts from the last read that returned messages; since 7.2, from the
+    last attempt to read.
     """
     with translated():
         try:
@@ -107,7 +107,7 @@ class ConsumerName:
 
 
 def this_process(host: str | None = None) -> str:
-    """Build a unique process ID: `<host> pid <pid> release <release> <uuid>`."""
+    """Build a unique label for this process: `<host> pid <pid> release <release> <uuid>`."""
     return (
         f"{host or socket.gethostname()} pid {os.getpid()} release {_release_label()} {uuid4().hex}"
     )
@@ -122,7 +122,7 @@ def _release_label() -> str:
 
 
 def lock_value(process: str) -> str:
-    """Encode a process ID as an integer, the only format that the previous release can read."""
+    """Encode the text from `this_process` as an integer, as the previous release requires."""
     return str(int.from_bytes(process.encode()))
 
 

@@ -170,7 +170,7 @@ class RedisDeliveries:
         for entry in deliveries:
             arguments += [entry.token.message_id, entry.token.consumer, entry.token.deliveries]
         rows = self._scripts.run("claim", [self._stream], arguments)
-        return [self._delivery(*entry) for entry in rows]
+        return [self._delivery(*row) for row in rows]
 
     def _read_group(self, count: int, block_ms: int) -> Any:
         # BLOCK 0 would wait forever.
