@@ -52,8 +52,7 @@ def retry_dead(
         else:
             results.append(Result(job_id, pool=queued.pool))
             to_publish |= dict(queued.jobs)
-    # Delete before publishing, so that a job that fails again immediately keeps its new dead
-    # letter.
+    # Delete first, so that a job that immediately fails again keeps its new dead letter.
     if _delete_dead_letters(letters, results):
         publish_committed(publisher, sorted(to_publish.items()))
     return results

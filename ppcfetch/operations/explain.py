@@ -43,7 +43,7 @@ from ppcfetch.words import duration
 
 NOTHING = timedelta(0)
 PUBLISHING = frozenset({"rebuilt", "admitted", "published"})
-"""The tasks of a sweep whose failure can leave a job unpublished."""
+"""If one of these sweep tasks fails, a job may stay unpublished."""
 _MAX_JOBS_AHEAD = 1000
 """The maximum number of jobs that are counted to find a job's queue position."""
 
@@ -105,7 +105,7 @@ class Situation:
     sweep_errors: tuple[str, ...] = ()
     """Why sweeps fail to admit or publish jobs at the moment."""
     workers: int | None = None
-    """The number of live workers in the job's pool; None if Redis is unavailable."""
+    """The pool's number of live workers. None without Redis, as are `message` and `owner`."""
     message: MessageLocation | None = None
     owner: str | None = None
     """The process that now uses the lease holder's consumer name, such as `bulk.1`."""

@@ -15,13 +15,12 @@ from ppcfetch.tracking.suggestions.forgetting import hide_suggested
 # Waits for transactions that write names, and blocks new ones; see `hidden_pattern` in the schema.
 _LOCK_NAMES = text("SELECT pg_advisory_xact_lock(hashtextextended('ppcfetch.hidden names', 0))")
 _SET_HIDDEN = text("UPDATE advertisers SET hidden = :hidden WHERE advertiser_id = :advertiser")
-# Has the profile fetched again, so that the legal name returns together with the display name.
+# Forces a new download of the profile, so that the legal name returns with the display name.
 _RESET_PROFILE = text("""
 UPDATE advertisers SET profile_at = NULL, verified = NULL
 WHERE advertiser_id = :advertiser AND hidden
 """)
-# A brand alert's finding may still hold the name after the search suggestion that supplied it is
-# gone.
+# A brand alert's finding may keep a name after the search suggestion that supplied it is gone.
 _HIDE_BRAND_FINDING = text("""
 INSERT INTO advertisers (advertiser_id, hidden)
 SELECT target, true FROM brand_findings WHERE target = :advertiser AND name IS NOT NULL LIMIT 1

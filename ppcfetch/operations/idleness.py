@@ -1,6 +1,6 @@
 """Find the maintenance tasks and alarms that can be skipped, with one query instead of dozens.
 
-Every few seconds a worker runs a sweep of maintenance tasks (chores), then looks for alarms. This
+Periodically, a worker runs a sweep of maintenance tasks (chores), then looks for alarms. This
 continues even when nothing is queued, because it is how lost work is noticed.
 
 Each column below is named after a chore or an alarm, and is true if that may have work to do. The

@@ -1,7 +1,7 @@
 """Read-only queries on the job queue, for the operators' CLI and web console.
 
-`JobViews` returns one job by ID, or a filtered page of jobs. Leases and the other queue terms are
-defined in `ppcfetch.queue`.
+`JobViews` returns one job by ID, or a filtered page of jobs. A lease is a worker's expiring right
+to run a job, and a dead job has failed permanently; see `ppcfetch.queue`.
 """
 
 from dataclasses import dataclass, fields
@@ -40,11 +40,12 @@ class JobView:
     created_at: datetime
     due_at: datetime
     starts: int = 0
-    """Counts leases, to detect crashes. `attempts` counts the runs that reported an error."""
+    """Runs since the last saved page that reported no outcome, as after a crash."""
     attempts: int = 0
+    """Runs since the last saved page that reported an error."""
     pages: int = 0
     fence: int = 0
-    """The fencing token, with which writes under an older lease are rejected."""
+    """The serial number of the job's latest lease; informational only."""
     holder: str | None = None
     """The worker with the last lease, which began at `taken_at` and was renewed at `beat_at`."""
     taken_at: datetime | None = None

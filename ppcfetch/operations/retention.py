@@ -64,7 +64,7 @@ DELETE FROM password_links WHERE token_hash IN (
 )
 """)
 
-# The job of a stopped check is kept while the check can be continued.
+# A check that stopped at its spending limit keeps its job for as long as it can be continued.
 _DELETE_FINISHED_JOBS = text("""
 WITH old AS (
     SELECT id FROM jobs WHERE id IN (
@@ -252,7 +252,7 @@ class Pruner:
         self._advertiser_cursor = ""
 
     def prune(self, length: timedelta) -> int:
-        """Delete batches for up to `length`, at least one per table; return the number of rows.
+        """Delete batches for about `length`, at least one per table; return the number of rows.
 
         Rows deleted along with another row, such as the jobs of a check, are not counted.
         """

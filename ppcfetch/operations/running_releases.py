@@ -74,6 +74,7 @@ class _RunningProcess:
 
     def is_older_than(self, oldest: Release) -> bool:
         """Return whether the process is known to be older than a release."""
+        # Any other version without a revision predates 0.9.0.
         if self.revision is None and self.version not in {None, _LAST_UNGUARDED.version}:
             return True
         return (self.revision or _LAST_UNGUARDED.revision) < oldest.revision
@@ -95,7 +96,7 @@ class RunningReleases:
     @property
     def is_mixed(self) -> bool:
         """Whether the processes are known to be of more than one release."""
-        # Even without a version, a process that reports no revision differs from one that does.
+        # Only releases up to 0.9.0 lack a revision, so this detects a mix even without versions.
         generations = {process.revision is None for process in self.processes}
         releases = {process.release for process in self.processes if process.version}
         return len(generations) > 1 or len(releases) > 1

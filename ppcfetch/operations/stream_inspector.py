@@ -154,7 +154,7 @@ class RedisInspector:
         ]
 
     def resting(self, egresses: Sequence[str]) -> timedelta:
-        """Return the shortest remaining cooldown among the egresses; zero if any is usable."""
+        """Return the shortest remaining cooldown among the egresses; zero if one has none."""
         return min(egress.rest for egress in self.egresses(egresses))
 
     def has_waited(self, pool: Pool, egresses: Sequence[str], *, within: timedelta) -> bool:

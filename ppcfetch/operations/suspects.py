@@ -47,11 +47,11 @@ def count_stranded(
         jobs = connection.execute(
             _SELECT_INTERRUPTED_JOBS, {"pool": pool, "lease": lease, "turn": turn}
         ).all()
-    active_workers = {job.holder for job in jobs if job.has_begun_turn} & inspector.owners().keys()
+    suspect_runners = {job.holder for job in jobs if job.has_begun_turn} & inspector.owners().keys()
     messages = [inspector.where(job.id) for job in jobs if job.is_active]
     waiting_ids = {
         message.message_id
         for message in messages
-        if message and message.consumer in active_workers and message.idle < turn * len(jobs)
+        if message and message.consumer in suspect_runners and message.idle < turn * len(jobs)
     }
     return len(inspector.overdue_messages(pool, idle) - waiting_ids)

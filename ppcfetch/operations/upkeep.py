@@ -46,7 +46,7 @@ def note_backup(url: str) -> None:
 def note_failed_backup(url: str, error: str) -> None:
     """Record why a backup has failed, until one succeeds.
 
-    Database errors are ignored; the backup is then reported as overdue later.
+    If the database cannot store the error, the backup is reported as overdue later instead.
     """
     with suppress(PpcFetchError, exc.DBAPIError), maintenance_engine(url).begin() as connection:
         connection.execute(_RECORD_FAILURE, {"error": plain(error, 200)})

@@ -56,16 +56,17 @@ def read_liveness(engine: Engine, inspector: RedisInspector) -> Liveness:
     if not sessionless:
         return Liveness()
     name_ttls = inspector.name_expiries([row.consumer for row in sessionless])
-    expired_keys = find_dead([row.process_key for row in sessionless], inspector.signs_of_life)
+    without_sign = find_dead([row.process_key for row in sessionless], inspector.signs_of_life)
     dead, cut_off = set(), set()
     for row in sessionless:
         is_silent, is_sign_expected = row.is_overdue, row.was_busy
         if row.lease and row.consumer in name_ttls:
             heartbeat_age = max(row.lease - name_ttls[row.consumer], timedelta(0))
             is_silent = heartbeat_age > row.lease * SILENT_AFTER_LEASES
+            # A worker that reached Redis after its leases expired has given up its jobs.
             is_sign_expected = row.was_busy and heartbeat_age >= row.missing_for
         worker = row.consumer, row.process.rpartition(" ")[0]
-        if row.process_key in expired_keys and (is_sign_expected or is_silent):
+        if row.process_key in without_sign and (is_sign_expected or is_silent):
             dead.add(worker)
         elif (row.was_busy or row.is_overdue) and not is_silent:
             cut_off.add(worker)

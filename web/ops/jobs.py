@@ -1,4 +1,4 @@
-"""Console pages that list, explain and cancel jobs. The text is that of `ppcfetch explain`."""
+"""Console pages that list and cancel jobs, and explain them as `ppcfetch explain` does."""
 
 from collections.abc import Mapping
 

@@ -135,7 +135,7 @@ def _delay_concern(pace: Pace) -> Concern:
 
 
 def _pool_concern(pool: PoolOverview) -> Concern | None:
-    """Return a concern if the pool is paused, or has no worker (normal in a restore drill)."""
+    """Return a concern if the pool is paused, or has no worker outside a restore rehearsal."""
     name, pause = pool.state.pool, pool.state.pause
     if pause:
         headline = _("The {} pool is paused.").format(name)

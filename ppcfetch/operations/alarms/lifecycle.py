@@ -32,7 +32,7 @@ from ppcfetch.queue.lease import Holder
 from ppcfetch.queue.postgres.sweep import take_turn
 
 POSTING_TURN = 2 * (POST_DEADLINE + MAIL_DEADLINE)
-"""When the posting lock expires, so that another process can take over if its holder dies."""
+"""How long the posting lock lasts, so that another process can take over if its holder dies."""
 MIXED_RELEASES = "mixed_releases"
 """The only alarm with a grace period of a day, since mixed releases are normal during a deploy."""
 
@@ -163,6 +163,7 @@ class Alarms:
         """Detect problems, then record, log and post the alarms that have begun or ended."""
         skipped = self._skippable_causes()
         problems, undetermined = self._detect_problems(skipped)
+        # If any cause was skipped, no problem is stored, so no alarm can end either.
         if skipped and not problems:
             return
         parameters = {

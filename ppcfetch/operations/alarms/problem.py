@@ -12,7 +12,7 @@ class Problem:
 
     message: str
     lasted: timedelta = timedelta(0)
-    """How long the problem had already existed when detected. Counts towards the grace period."""
+    """The problem's minimum age when first detected. Counts towards the grace period."""
 
 
 Cause = Callable[[], Problem | None]

@@ -55,7 +55,7 @@ class Worker:
 
     @property
     def state(self) -> Literal["busy", "idle", "silent", "gone"]:
-        """The status: "silent" after a missed heartbeat, "gone" if dead or its name has expired."""
+        """The status: "silent" after a missed heartbeat, "gone" without a live process."""
         if self.process is None or self.is_absent:
             return "gone"
         age, lease = self.heartbeat_age, self.lease
@@ -101,6 +101,7 @@ def read_workers(engine: Engine, inspector: RedisInspector) -> Workers:
     for name, row in rows_by_name.items():
         age = heartbeat_age(name)
         is_beating = age is not None and row.lease and age <= row.lease * SILENT_AFTER_LEASES
+        # Redis has no process for this name, but the database shows that one is alive.
         if not processes.get(name) and (row.is_alive or is_beating):
             processes[name] = _process_label(row)
 
