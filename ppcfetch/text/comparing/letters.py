@@ -120,6 +120,7 @@ def traced_readings(text: str) -> Iterator[tuple[str, Sequence[tuple[int, int]]]
 
 
 def _normalise_letters(text: str, *, written_out: bool) -> str:
+    """Strip accents and unify letter forms. With `written_out`, ö becomes oe and å becomes aa."""
     if text.isascii():
         return text.replace("`", "'")
     decomposed = unicodedata.normalize("NFKD", text.translate(_REPLACEMENTS)).translate(

@@ -65,6 +65,7 @@ class Spelling:
 
         `starts` and `ends` require a word boundary before and after the match.
         """
+        # The term "and" also finds "&". Multiplying by a bool includes or omits a boundary.
         if self.parts == ("and",):
             return f"(?:&|(?<!{_LETTER}){_word_regex('and', alike)}{f'(?!{_LETTER})' * ends})"
         first, *later_parts = self.parts
@@ -145,6 +146,7 @@ def _word_regex(part: str, alike: Alike) -> str:
 
 
 def _joint_regex(joint: Joint, *, is_short: bool) -> str:
+    """Return a regex for the text between two words; in a short term it may not be empty."""
     if joint is Joint.PLAIN:
         return f"(?!{_LETTER})" * is_short + _SEPARATOR
     and_word = f"(?<!{_LETTER})(?i:{'|'.join(AND)})(?!{_LETTER})"

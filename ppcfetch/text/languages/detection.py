@@ -34,6 +34,7 @@ def language_of(text: str, context: str = "") -> str:
             if FURTHER in best
             else next((code for code in best if code in context_best), best[0])
         )
+    # No word decides, so take the first plausible language of the ad or of the hints.
     lowered = plain(text)
     hinted = [code for code in files() if _weak_hints(code).search(lowered)]
     for code in () if FURTHER in context_best else (*context_best, *hinted):

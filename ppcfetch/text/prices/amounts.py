@@ -227,6 +227,7 @@ def _is_plausible(number: str, unit: str, *, is_leading: bool) -> bool:
         not is_short or letters in _SAFE_SHORT_UNITS or unit == "Fr."
     ):
         return True
+    # The unit is ambiguous, so the number must look like money: "R 150", but not "R15".
     if unit == "CAD" or (unit == "R" and is_leading):
         return len(number) > len("15") or (unit == "CAD" and not is_leading)
     if unit == "Ft" and len(number) > len("99") and not is_leading:

@@ -83,6 +83,7 @@ def read_terms(text: str, *, context: str = "", is_named: bool = True) -> Terms 
     prize. `is_named` says that a neighbouring phrase names a product, so a lone amount is a price.
     """
     language = language_of(text, context)
+    # Blank out misleading expressions with "_", so that all indexes stay those of `text`.
     words = pattern(language, "ignored").sub(lambda match: "_" * len(match[0]), plain(text))
     perk = _find_perk(words, language)
     mentions = _find_mentions(text, words, language, has_perk=bool(perk), is_named=is_named)
@@ -199,7 +200,10 @@ def _is_vague(words: str, language: str) -> bool:
 
 
 def _is_former_price(mention: Mention, following: Sequence[Mention]) -> bool:
-    """Return whether an amount is called an earlier price, or leads on to a lower price."""
+    """Return whether an amount is an earlier price, as in "Was $80".
+
+    If the matching words include the next amount (marked `¤`), that must be a lower price.
+    """
     amount, match = mention.amount, mention.says("was") or mention.says("former")
     if not match or not match[0].endswith("¤"):
         return bool(match)

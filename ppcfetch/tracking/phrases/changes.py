@@ -12,6 +12,7 @@ from ppcfetch.text.prices.terms import AmountRole, OfferKind, Terms, changed_ter
 from ppcfetch.tracking.phrases.moves import MoveKind
 
 _LOOKALIKES = {"0": "8", "1": "7", "3": "8", "5": "6", "6": "5", "7": "1", "8": "039", "9": "8"}
+"""Maps a digit to the digits that OCR confuses with it."""
 _MAX_PRICE_FACTOR = 5
 """Prices that differ by more than this factor probably belong to different products."""
 _USUAL_CHANGE = Decimal("0.2")
@@ -30,7 +31,10 @@ def can_replace(old: Terms, new: Terms) -> bool:
 
 
 def name_change(old: Terms, new: Terms) -> tuple[MoveKind, float]:
-    """Return the kind and the size of a change: from $80 to $60 is `LOWER_PRICE` and 0.25."""
+    """Return the kind and the size of a change: from $80 to $60 is `LOWER_PRICE` and 0.25.
+
+    If the direction is unclear, as when two prices changed, return `OFFER_CHANGED` and 0.
+    """
     pairs = changed_terms(old, new)
     roles = [after.role for _before, after in pairs]
     if not pairs or not _DIRECTED_ROLES.issuperset(roles) or roles.count(roles[0]) > 1:

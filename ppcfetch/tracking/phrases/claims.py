@@ -39,37 +39,38 @@ def correct_claims(
             by_ad_text[claim.finding.advertiser_id, creative, claim.text].append(claim)
     by_event_id: dict[int | None, Finding] = {}
     # Each claim is matched once, so major moves choose first, and changes before launches.
-    for dated in (
-        sorted(found, key=lambda dated: (dated.move.is_minor, not dated.move.old_topic))
+    for event in (
+        sorted(found, key=lambda event: (event.move.is_minor, not event.move.old_topic))
         if by_ad_text
         else ()
     ):
-        move = dated.move
+        move = event.move
+        # Look for claims about the quoted ad, or about any other ad with the same phrase.
         ad_texts = [
-            (dated.advertiser_id, dated.creative_ids[0], history.phrases[move.phrase_id].text)
+            (event.advertiser_id, event.creative_ids[0], history.phrases[move.phrase_id].text)
         ]
         is_change = move.old_topic and move.wording
         key = variant_number(history.phrases[move.phrase_id]) if is_change else move.topic
         ad_texts += ((*version.ad, phrase.text) for version, phrase in history.sightings[key])
         candidates = (claim for key in ad_texts for claim in by_ad_text.get(key, ()))
         unmatched = [claim for claim in candidates if claim.finding.event_id not in by_event_id]
-        nearest = min(unmatched, key=lambda claim: abs(claim.finding.day - dated.day), default=None)
-        if nearest and abs(nearest.finding.day - dated.day) <= RECENT:
-            by_event_id[nearest.finding.event_id] = dated
-            _copy_observations(history, dated, nearest)
-    return [(dated, event_id) for event_id, dated in by_event_id.items()]
+        nearest = min(unmatched, key=lambda claim: abs(claim.finding.day - event.day), default=None)
+        if nearest and abs(nearest.finding.day - event.day) <= RECENT:
+            by_event_id[nearest.finding.event_id] = event
+            _copy_observations(history, event, nearest)
+    return [(event, event_id) for event_id, event in by_event_id.items()]
 
 
-def _copy_observations(history: History, dated: Finding, claim: Claim) -> None:
+def _copy_observations(history: History, event: Finding, claim: Claim) -> None:
     """Copy from a claim what could only be observed at the time, such as a pause of its ads."""
-    move, stored = dated.move, claim.finding.move
+    move, stored = event.move, claim.finding.move
     move = replace(
         move, is_inferred=stored.is_inferred, is_earliest=move.is_earliest and stored.is_inferred
     )
     if move.old_phrase_id and history.phrases[move.old_phrase_id].text == claim.old_text:
         has_paused = stored.follows_pause or stored.kind in SETTLED.values()
         move = replace(move, follows_pause=move.follows_pause or has_paused)
-    dated.move = move
+    event.move = move
 
 
 class ClaimReview:

@@ -162,6 +162,7 @@ def _sort_key(phrase: Phrase) -> str:
 
 
 def _is_same_text(first: str, second: str, *, is_exact: bool) -> bool:
+    """Compare ignoring case or, for OCR text, also spacing, punctuation and look-alikes."""
     if is_exact:
         return first.casefold() == second.casefold()
     has_same_signs = _SYMBOL_PATTERN.findall(first) == _SYMBOL_PATTERN.findall(second)
@@ -170,6 +171,7 @@ def _is_same_text(first: str, second: str, *, is_exact: bool) -> bool:
 
 @lru_cache(maxsize=50_000)
 def _is_nearly_same_text(one: str, other: str, *, is_exact: bool) -> bool:
+    """Compare like `_is_same_text`, but allow OCR text one wrong letter outside its numbers."""
     if is_exact:
         return one.casefold() == other.casefold()
     first_key, second_key = key_of(one), key_of(other)

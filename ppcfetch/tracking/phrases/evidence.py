@@ -86,6 +86,8 @@ def gather_evidence(
     others = group_by_amount(history, new, (), day - _DAY)
     others.pop(new[0].phrase.topic, None)
     old = [*dict.fromkeys([*old, *others.pop(old[0].phrase.topic, ())])]
+    # Put each third amount from otherwise equal ads in place of the old amount (or of the new, if
+    # it began on `day`). The change is disputed if that gives a different kind of move.
     is_disputed = any(
         change_of(*((new, third) if first_seen(third) < day else (third, old)))[0] is not kind
         for third in others.values()

@@ -91,41 +91,41 @@ class Findings:
     def last_in_words(self, offer: Phrase) -> Finding | None:
         """Return the last move to this amount in these words: to "Tents $60", not "Boots $60"."""
         moves, wording = self._by_offer[offer.advertiser_id, offer.topic], wording_number(offer)
-        return next((dated for dated in reversed(moves) if dated.move.wording == wording), None)
+        return next((event for event in reversed(moves) if event.move.wording == wording), None)
 
     def last_changes(self, topics: Collection[int] | None) -> list[Finding]:
         """Return each wording's latest change, if it is from or to `topics` (None: any)."""
         return [
-            dated
-            for dated in self._last_changes.values()
-            if topics is None or dated.move.topic in topics or dated.move.old_topic in topics
+            event
+            for event in self._last_changes.values()
+            if topics is None or event.move.topic in topics or event.move.old_topic in topics
         ]
 
     def is_latest(self, change: Finding) -> bool:
         """Return whether no later move takes the same wording to the same amount."""
         later = self.changes_to(change.move.topic, change.advertiser_id, change.day)
         return all(
-            dated.day == change.day or dated.move.wording != change.move.wording for dated in later
+            event.day == change.day or event.move.wording != change.move.wording for event in later
         )
 
     def changes_to(self, topic: int, advertiser_id: str, since: date) -> list[Finding]:
         """Return an advertiser's major moves that led to a topic, on or after `since`."""
         moves = self._by_offer[advertiser_id, topic]
-        return [dated for dated in moves if dated.day >= since and not dated.move.is_minor]
+        return [event for event in moves if event.day >= since and not event.move.is_minor]
 
     def same_change(self, change: Finding, within: timedelta) -> Finding | None:
         """Return an earlier change between the same two amounts, in any words."""
         move = change.move
         earlier = self.changes_to(move.topic, change.advertiser_id, change.day - within)
-        return next((dated for dated in earlier if dated.move.old_topic == move.old_topic), None)
+        return next((event for event in earlier if event.move.old_topic == move.old_topic), None)
 
     def undoes_cut(self, rise: Finding) -> bool:
         """Return whether a rise only restores the price before a cut of the last 30 days."""
         move = rise.move
         return any(
-            (dated.move.old_topic, dated.move.wording) == (move.topic, move.wording)
-            for dated in self.changes_to(move.old_topic or 0, rise.advertiser_id, rise.day - ACTIVE)
-            if dated.day <= rise.day
+            (event.move.old_topic, event.move.wording) == (move.topic, move.wording)
+            for event in self.changes_to(move.old_topic or 0, rise.advertiser_id, rise.day - ACTIVE)
+            if event.day <= rise.day
         )
 
     def has_ended(self, sighting: Sighting, day: date) -> bool:

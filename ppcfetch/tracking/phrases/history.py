@@ -176,7 +176,7 @@ class History:
         return version.is_current and version.last_day >= self.today - LAG
 
     def is_gone(self, topic: int, advertiser_id: str, since: date) -> bool:
-        """Return whether an advertiser's ads that had a topic by `since` have all stopped."""
+        """Return whether no ad that had a topic by `since` still shows it, for one advertiser."""
         versions = (ad for ad, _ in self.sample(topic, advertiser_id) if ad.first_day <= since)
         return not any(map(self.is_running, versions))
 

@@ -49,7 +49,7 @@ class Judge:
         """Moves before `first_day` are not reported. `names` is unused."""
         self._history, self._moves, self._first_day = history, found, first_day
         self.offers = OfferJudge(history, found, names)
-        self._as_stored = {dated.event_id: replace(dated) for dated in found.every}
+        self._as_stored = {event.event_id: replace(event) for event in found.every}
         self._by_numberless_key: dict[str, Sighting] = {}
         self._known_words: set[str] = set()
         self._newly_shown: defaultdict[int, list[Sighting]] = defaultdict(list)
@@ -70,15 +70,15 @@ class Judge:
             is_earliest = is_inferred and day <= history.first_day
             day_versions = list(group)
             edited = {topic for ad in day_versions if ad.is_edit for topic in history.topics_in(ad)}
-            for dated in self._detect_day(day, day_versions):
-                if is_earliest and dated.move.kind is MoveKind.NEW_PHRASE:
-                    dated.move = replace(dated.move, kind=MoveKind.RARE_PHRASE)
-                if is_earliest and dated.move.kind is MoveKind.NEW_OFFER:
+            for event in self._detect_day(day, day_versions):
+                if is_earliest and event.move.kind is MoveKind.NEW_PHRASE:
+                    event.move = replace(event.move, kind=MoveKind.RARE_PHRASE)
+                if is_earliest and event.move.kind is MoveKind.NEW_OFFER:
                     ads_before = history.count_ads("", day - timedelta(days=1))
-                    dated.move = replace(dated.move, is_earliest=not ads_before)
-                is_edited = dated.move.topic in edited
-                dated.move = replace(dated.move, is_inferred=is_inferred and not is_edited)
-                moves.append(self._moves.note(dated))
+                    event.move = replace(event.move, is_earliest=not ads_before)
+                is_edited = event.move.topic in edited
+                event.move = replace(event.move, is_inferred=is_inferred and not is_edited)
+                moves.append(self._moves.note(event))
         return moves
 
     def find_endings(
@@ -97,10 +97,10 @@ class Judge:
                 sightings = history.sightings[topic]
                 final = [seen for seen in sightings if seen.version.last_day > last - unshown]
                 if kind := self.kind_of_ending(topic, final):
-                    dated = finding_of(kind, day, final)
-                    dated.away_since = last
-                    self._update_ad_count(dated, final, final)
-                    endings.append(self._moves.note(dated))
+                    event = finding_of(kind, day, final)
+                    event.away_since = last
+                    self._update_ad_count(event, final, final)
+                    endings.append(self._moves.note(event))
         return endings
 
     def revise(self, topics: Collection[int] | None = None) -> list[Finding]:
@@ -109,25 +109,25 @@ class Judge:
         If `topics` is given, stored moves about other topics are skipped.
         """
         offer_moves = []
-        for dated in self._moves.every:
-            move = dated.move
+        for event in self._moves.every:
+            move = event.move
             is_concerned = topics is None or move.topic in topics or move.old_topic in topics
-            if dated.event_id and not is_concerned:
+            if event.event_id and not is_concerned:
                 continue
-            if dated.event_id and move.kind in {MoveKind.NEW_PHRASE, MoveKind.NEW_OFFER}:
-                self._backdate_launch(dated)
-            is_recent = dated.event_id is None or dated.day >= self._history.today - RECENT
+            if event.event_id and move.kind in {MoveKind.NEW_PHRASE, MoveKind.NEW_OFFER}:
+                self._backdate_launch(event)
+            is_recent = event.event_id is None or event.day >= self._history.today - RECENT
             if is_recent and move.kind not in ENDINGS:
-                self._revise_move(dated)
+                self._revise_move(event)
             if move.level:
-                self.offers.settle(dated)
-                offer_moves.append(dated)
-            mark_single_day(self._history, dated)
+                self.offers.settle(event)
+                offer_moves.append(event)
+            mark_single_day(self._history, event)
         if offer_moves:
             widen_share_by_old_ads(self._history, *offer_moves)
         self._newly_shown.clear()
-        stored = (dated for dated in self._moves.every if dated.event_id)
-        return [dated for dated in stored if dated != self._as_stored.get(dated.event_id)]
+        stored = (event for event in self._moves.every if event.event_id)
+        return [event for event in stored if event != self._as_stored.get(event.event_id)]
 
     def kind_of_ending(self, topic: int, final: list[Sighting]) -> MoveKind | None:
         """Classify a topic's ending from its last sightings; None if it is not reported."""
@@ -153,7 +153,7 @@ class Judge:
         return MoveKind.PHRASE_ENDED if is_headline and has_stopped else None
 
     def _is_duplicate_ending(self, offer: Phrase, last_day: date) -> bool:
-        """Return whether a launched offer with the same amounts ends that day, and covers it."""
+        """Return whether the same amounts end that day in other words, reported instead."""
         benefits = benefit_numbers(offer)
         return any(
             other.is_offer and other.topic in self._moves.began
@@ -198,11 +198,12 @@ class Judge:
         self.offers.gather(day_moves)
         reported_ads = {
             ad
-            for topic in {dated.move.topic for dated in day_moves}
+            for topic in {event.move.topic for event in day_moves}
             for ad in _ads_of(shown[topic])
         }
+        # A new phrase is minor if the moves above already quote it, or cover all its ads.
         major = (
-            history.phrases[dated.move.phrase_id] for dated in day_moves if not dated.move.is_minor
+            history.phrases[event.move.phrase_id] for event in day_moves if not event.move.is_minor
         )
         quoted = {(phrase.advertiser_id, phrase.headline) for phrase in major}
         for group in sorted(new_phrases, key=_prominence):
@@ -248,56 +249,58 @@ class Judge:
             launch.day = min(days)
             launch.move = replace(launch.move, kind=MoveKind.RARE_PHRASE, is_inferred=True)
 
-    def _revise_move(self, dated: Finding) -> None:
+    def _revise_move(self, event: Finding) -> None:
         """Recount a move's ads, and update its kind, family or doubt from the new sightings."""
-        move, history, old_count = dated.move, self._history, dated.ads
+        move, history, old_count = event.move, self._history, event.ads
 
         def showing(sightings: Iterable[Sighting]) -> list[Sighting]:
-            current = (seen for seen in sightings if seen.version.last_day >= dated.day)
+            current = (seen for seen in sightings if seen.version.last_day >= event.day)
             return [seen for seen in current if not key or variant_number(seen.phrase) == key]
 
         # A change is about one wording of an offer, and a launch about all.
         key = move.old_topic and move.wording and variant_number(history.phrases[move.phrase_id])
         shown = showing(history.sightings[key or move.topic])
         self._update_ad_count(
-            dated, showing(self._newly_shown[move.topic]) if dated.event_id else shown, shown
+            event, showing(self._newly_shown[move.topic]) if event.event_id else shown, shown
         )
         if move.old_topic and not key:
-            dated.is_doubted = not all(
+            event.is_doubted = not all(
                 is_certain(history.sample(topic)) for topic in (move.topic, move.old_topic)
             )
         elif move.kind in _NEW_PHRASE_KINDS and not history.phrases[move.phrase_id].terms:
             family, kind = move.family or self._families.get(move.topic), move.kind
             if family and any(
-                sighting.version.first_day < dated.day for sighting in history.sample(family)
+                sighting.version.first_day < event.day for sighting in history.sample(family)
             ):
                 kind = MoveKind.VARIANT
-            elif kind is MoveKind.RARE_PHRASE and 0 < old_count < dated.ads:
+            elif kind is MoveKind.RARE_PHRASE and 0 < old_count < event.ads:
                 kind = MoveKind.NEW_PHRASE if is_worth_reading(history, shown) else kind
-            dated.move = replace(dated.move, kind=kind, family=family)
+            event.move = replace(event.move, kind=kind, family=family)
 
     @cached_property
     def _families(self) -> Mapping[int, int]:
         """Family IDs by topic: "Sofas in Ely" and "Sofas in Leeds" share one. Stored IDs win."""
         first_topics, began = find_families(self._history), self._moves.began
-        stored = {topic: dated.move.family for topic, dated in began.items() if dated.move.family}
+        stored = {topic: event.move.family for topic, event in began.items() if event.move.family}
         return {topic: stored.get(first, first) for topic, first in first_topics.items()}
 
     def _update_ad_count(
-        self, dated: Finding, added: list[Sighting], shown: list[Sighting]
+        self, event: Finding, added: list[Sighting], shown: list[Sighting]
     ) -> None:
         """Add ads to a stored move's count, or count a new move's ads."""
         latest_first = sorted(added, key=lambda sighting: sighting.version.first_day, reverse=True)
         ads = dict.fromkeys(sighting.version.ad for sighting in latest_first)
-        listed_ads = {(dated.advertiser_id, creative) for creative in dated.creative_ids}
-        count = dated.ads + len(ads.keys() - listed_ads) if dated.event_id else len(ads)
-        if count > dated.ads:
-            creatives = [creative for owner, creative in ads if owner == dated.advertiser_id]
-            dated.ads, dated.creative_ids = (
+        listed_ads = {(event.advertiser_id, creative) for creative in event.creative_ids}
+        count = event.ads + len(ads.keys() - listed_ads) if event.event_id else len(ads)
+        if count > event.ads:
+            creatives = [
+                creative for advertiser, creative in ads if advertiser == event.advertiser_id
+            ]
+            event.ads, event.creative_ids = (
                 count,
-                [*dict.fromkeys([*dated.creative_ids, *creatives])],
+                [*dict.fromkeys([*event.creative_ids, *creatives])],
             )
-            widen_share(self._history, dated, shown, dated.day + RECENT)
+            widen_share(self._history, event, shown, event.day + RECENT)
 
     def _index_words(self, sightings: Iterable[Sighting]) -> None:
         """Remember the words of these phrases, so that later ads with those words are not new."""

@@ -99,7 +99,7 @@ def words_of(text: str) -> list[str]:
 
 
 def is_near(one: str, other: str) -> bool:
-    """Return whether two keys differ by at most one added, lost or replaced letter."""
+    """Return whether two keys are equal or, unless both are short, one letter apart."""
     shorter, longer = sorted((len(one), len(other)))
     if longer - shorter > 1 or longer < _MIN_FUZZY_LENGTH:
         return one == other

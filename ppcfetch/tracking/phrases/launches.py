@@ -48,6 +48,7 @@ def find_launch(
         sighting for sighting in shown if sighting.phrase is offer
     ]
     claim = state_claim(history, Evidence(day, quoted))
+    # The only new amounts are neither prices nor discounts. In job ads, they may be wages.
     if _new_roles(offer, recent_keys) == {AmountRole.UNKNOWN}:
         kind = MoveKind.RARE_PHRASE if are_job_ads(history, shown) else MoveKind.NEW_AMOUNT
         return finding_of(kind, day, [claim.new])

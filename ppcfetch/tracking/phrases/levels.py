@@ -65,6 +65,7 @@ def state_claim(history: History, evidence: Evidence) -> Statement:
     has_stopped = evidence.has_paused or _has_old_amount_stopped(history, evidence)
     is_successor = old.version.last_day >= evidence.day - RECENT
     kind, size = name_change(terms_of(old.phrase), terms_of(new.phrase))
+    # Level 1 needs ads that prove the change, and an old amount that has recently stopped.
     if proof and has_stopped and is_successor and not _is_direction_unsure(history, evidence):
         return Statement(SETTLED.get(kind, kind), new, old, size)
     # This size is never displayed. It only serves to rank the change.

@@ -60,6 +60,7 @@ def is_worth_reading(
         return False
     if _is_widespread(shown):
         return addresses_reader or has_stop_word(phrase.text, language)
+    # In so few ads, only the headline of a new ad can qualify.
     if known_words is None or phrase.place is not Place.HEADLINE or version.is_edit:
         return False
     if history.offers_in(version):  # Such a headline is mostly a product.

@@ -21,14 +21,14 @@ def is_misread(
     """Return whether the amount in `read` may be an OCR error for the amount in `other`."""
     if read[0].version.picture is None:
         return False
-    other_runs = any(history.is_running(sighting.version) for sighting in other)
+    is_other_running = any(history.is_running(sighting.version) for sighting in other)
     is_edit = all(sighting.version.is_edit for sighting in read)
     pictures, other_pictures = (
         {sighting.version.picture for sighting in side} for side in (read, other)
     )
     # Two of many pictures can have the same mistake: beside the old price, or in its place.
     is_rare = (
-        (other_runs or is_edit)
+        (is_other_running or is_edit)
         and None not in pictures
         and len(pictures) < MANY < len(other_pictures)
     )
@@ -36,7 +36,7 @@ def is_misread(
         terms_of(read[0].phrase),
         terms_of(other[0].phrase),
         tolerance=tolerance,
-        any_digit=other_runs and is_edit and first_seen(other) < first_seen(read),
+        any_digit=is_other_running and is_edit and first_seen(other) < first_seen(read),
     )
 
 
@@ -56,9 +56,9 @@ def without_misread_repeats(
             return False
         others = (*changes, *found.changes_to(move.topic, advertiser, change.day - LAG))
         topics = {
-            dated.move.old_topic
-            for dated in others
-            if not (dated.is_doubted or dated.move.is_minor)
+            event.move.old_topic
+            for event in others
+            if not (event.is_doubted or event.move.is_minor)
         }
         shown = (seen for topic in topics if topic for seen in history.sample(topic, advertiser))
         same_ad = (seen for seen in shown if seen.version.ad == old_ads[0].version.ad)

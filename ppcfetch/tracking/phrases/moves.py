@@ -89,7 +89,10 @@ class Move:
 
     @property
     def level(self) -> int | None:
-        """What is proven of an amount: 1 a direction, 2 an old and a new ad, 3 only a new ad."""
+        """What the ads prove about an amount; None for other moves, such as endings.
+
+        1: it went up or down. 2: an old and a new ad differ. 3: only that a new ad shows it.
+        """
         return _CLAIM_LEVELS.get(self.kind)
 
     @property

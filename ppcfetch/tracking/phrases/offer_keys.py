@@ -79,7 +79,10 @@ def _keys_of_terms(text: str, terms: Terms) -> list[int]:
 
 
 def _amount_key(role: AmountRole, amount: Amount) -> int:
-    """Ignore the currency and treat an unknown role as a price: rewordings may omit both."""
+    """Hash an amount without its currency, and an unknown role as a price.
+
+    Another wording of the same price may omit the currency, or not show that it is a price.
+    """
     role = AmountRole.PRICE if role is AmountRole.UNKNOWN else role
     return _hash_key(role, amount.value.normalize(), amount.unit == PERCENT)
 

@@ -81,11 +81,12 @@ class OfferJudge:
             return changes
         # An offer takes some weeks to reach all ads.
         recent = self._moves.changes_to(launch.move.topic, launch.advertiser_id, day - ACTIVE)
-        if launch.move.kind is not MoveKind.OFFER_SPREAD:  # A corrected OCR error has a move.
+        # Correcting an OCR error may already have recorded this launch.
+        if launch.move.kind is not MoveKind.OFFER_SPREAD:
             recent = [
-                dated
-                for dated in recent
-                if dated.move.wording == launch.move.wording and dated.day >= day - RECENT
+                event
+                for event in recent
+                if event.move.wording == launch.move.wording and event.day >= day - RECENT
             ]
         return [] if recent else [launch]
 
@@ -124,7 +125,7 @@ class OfferJudge:
             reported = self._moves.changes_to(
                 move.old_topic or 0, change.advertiser_id, change.day + _DAY
             )
-            quoted = {dated.move.phrase_id for dated in reported if dated.move.old_topic}
+            quoted = {event.move.phrase_id for event in reported if event.move.old_topic}
             unreported = (sighting for sighting in old if sighting.phrase.id not in quoted)
             begun = (seen for seen in unreported if seen.version.first_day <= since + RECENT)
             if resumed := [seen for seen in begun if _last_listed(seen.version) >= since]:
@@ -164,14 +165,14 @@ class OfferJudge:
     def doubt(self, found: list[Finding]) -> None:
         """Among a day's many small changes, doubt a big one that one wrong digit would explain."""
         changes = [
-            (dated, *sides_of(self._history, dated)) for dated in found if dated.move.old_topic
+            (event, *sides_of(self._history, event)) for event in found if event.move.old_topic
         ]
-        changes = [(dated, new, old) for dated, new, old in changes if new and old]
+        changes = [(event, new, old) for event, new, old in changes if new and old]
         small = [new for _, new, old in changes if 0 < change_of(new, old)[1] <= SMALL]
         feed_words = {word for new in small for word in new[0].phrase.subject}
-        for dated, new, old in changes if len(small) >= MANY else ():
+        for event, new, old in changes if len(small) >= MANY else ():
             if new[0].phrase.subject & feed_words and self._may_be_equal(new, old, 2 * SMALL):
-                dated.move = replace(dated.move, kind=MoveKind.PERHAPS_CHANGED)
+                event.move = replace(event.move, kind=MoveKind.PERHAPS_CHANGED)
 
     def gather(self, found: list[Finding]) -> None:
         """Give a shared `family` ID to the moves of one day that belong in one news row.
@@ -182,20 +183,20 @@ class OfferJudge:
         groups: defaultdict[object, list[Finding]] = defaultdict(list)
         phrases = self._history.phrases
         with_other_offer = {
-            dated.creative_ids[0]
-            for dated in found
-            if dated.move.kind is MoveKind.NEW_OFFER and not phrases[dated.move.phrase_id].is_sale
+            event.creative_ids[0]
+            for event in found
+            if event.move.kind is MoveKind.NEW_OFFER and not phrases[event.move.phrase_id].is_sale
         }
-        for dated in (dated for dated in found if dated.move.level):
-            move, quoted = dated.move, dated.creative_ids[0]
+        for event in (event for event in found if event.move.level):
+            move, quoted = event.move, event.creative_ids[0]
             is_lone_sale = phrases[move.phrase_id].is_sale and quoted not in with_other_offer
             ad = None if is_lone_sale or move.kind is MoveKind.NEW_AMOUNT else quoted
             group_key = (move.topic, move.old_topic) if move.old_topic else (move.kind, ad)
-            groups[dated.advertiser_id, group_key].append(dated)
+            groups[event.advertiser_id, group_key].append(event)
         for first, *others in groups.values():
             family = (self._moves.same_change(first, RECENT) or first).move
-            for dated in (first, *others) if others or first.move.old_topic else ():
-                dated.move = replace(dated.move, family=family.family or family.phrase_id)
+            for event in (first, *others) if others or first.move.old_topic else ():
+                event.move = replace(event.move, family=family.family or family.phrase_id)
 
     def _find_change(
         self, day: date, new: list[Sighting], similar: list[Sighting], together: set[Version]
@@ -218,12 +219,14 @@ class OfferJudge:
             return change
         if any(_was_shown_before(sighting.version, day) for sighting in before):
             return None
+        # The new amount may be an OCR error for an older or more credible amount.
         for other in amounts.values():
             is_first = first_seen(other) < day
             is_likelier = is_first or credibility(history, other) > credibility(history, new)
             if is_likelier and is_misread(history, new + before, other):
                 claim = Statement(MoveKind.PERHAPS_CHANGED, new[0], other[-1])
                 return None if last_move else self._build_move(Evidence(day, new, other), claim)
+        # Conversely, another amount may be an OCR error for the new amount.
         misread = [ads for ads in amounts.values() if is_misread(history, ads, new + before)]
         older = [ads for ads in amounts.values() if first_seen(ads) < day and ads not in misread]
         change = self._best_change(day, new, older)
@@ -327,13 +330,13 @@ class OfferJudge:
         # A price that says "was" continues the words that it has replaced.
         wording = wording_number((old if claim.new.phrase.says_was else claim.new).phrase)
         reported = self._moves.changes_to(old.phrase.topic, old.phrase.advertiser_id, date.min)
-        for move in (dated.move for dated in reversed(reported)):
+        for move in (event.move for event in reversed(reported)):
             if move.old_topic and move.phrase_id == old.phrase.id:
                 return move.wording
         days = {
-            dated.day
-            for dated in reported
-            if dated.move.wording == wording and dated.move.old_topic
+            event.day
+            for event in reported
+            if event.move.wording == wording and event.move.old_topic
         }
         began = {
             sighting.version.first_day
@@ -344,13 +347,13 @@ class OfferJudge:
         return old.phrase.id if is_other_ad else wording
 
     def _build_move(self, evidence: Evidence, claim: Statement) -> Finding:
-        dated = finding_of(claim.kind, evidence.day, [claim.new], size=claim.size)
+        event = finding_of(claim.kind, evidence.day, [claim.new], size=claim.size)
         if claim.old is None:
-            return dated
-        dated, last = dated.replacing(claim.old), last_seen(evidence.old)
-        dated.is_doubted = not all(map(self._history.is_confirmed, (evidence.new, evidence.old)))
-        dated.move = replace(
-            dated.move,
+            return event
+        event, last = event.replacing(claim.old), last_seen(evidence.old)
+        event.is_doubted = not all(map(self._history.is_confirmed, (evidence.new, evidence.old)))
+        event.move = replace(
+            event.move,
             wording=self._wording_key(evidence, claim, claim.old),
             is_lower=change_of([claim.new], [claim.old])[0] is MoveKind.LOWER_PRICE
             or claim.kind is MoveKind.PRICE_CUT,
@@ -358,9 +361,9 @@ class OfferJudge:
             old_first_day=first_seen(evidence.old),
             old_last_day=None if claim.kind is MoveKind.ALSO_ADVERTISED else last,
         )
-        if claim.kind is MoveKind.PRICE_RISE and self._moves.undoes_cut(dated):
-            dated.move = replace(dated.move, kind=MoveKind.PRICE_RESTORED)
-        return dated
+        if claim.kind is MoveKind.PRICE_RISE and self._moves.undoes_cut(event):
+            event.move = replace(event.move, kind=MoveKind.PRICE_RESTORED)
+        return event
 
 
 def _was_shown_before(version: Version, day: date) -> bool:

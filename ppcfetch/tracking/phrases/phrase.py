@@ -96,7 +96,7 @@ class Phrase:
     def own_words(self) -> str:
         """The offer with `#` for amounts, plus its context if it names no product itself.
 
-        The parts are sorted, so "Tents - From £49" and "From £49 - Tents" give "From # - Tents".
+        The parts are sorted, so "Tents - From £49" and "From £49 - Tents" give "Tents - From #".
         """
         parts = [self.text]
         if self.name and self.name.place is not Place.HEADLINE and self.needs_label:

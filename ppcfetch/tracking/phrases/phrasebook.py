@@ -100,6 +100,7 @@ class Phrasebook:
     def _recognise(
         self, advertiser_id: str, piece: Piece, new: Phrase | None = None
     ) -> list[Phrase]:
+        """Return a piece's phrases, usually one. `new` is the piece if already parsed."""
         if existing := self._find_exact(_unparsed(advertiser_id, piece)):
             return [existing]
         new = new or _parse_piece(advertiser_id, piece)
@@ -160,6 +161,7 @@ class Phrasebook:
                 continue
             if is_near(key_of(old.text), key) or is_near(outline_of(old.text, None), outline):
                 return old
+        # The stored phrase may also be a truncated or redacted copy of the new one.
         truncated = (
             old for old in self._lookup(f"cut {key[:LONG]}") if key.startswith(key_of(old.text))
         )
@@ -265,7 +267,7 @@ def _keys_to_preload(new: Phrase) -> list[str]:
 
 
 def _prefix_keys(new: Phrase) -> list[str]:
-    """Return the key for finding a phrase's full text, or [] if it cannot be truncated."""
+    """Return the key for finding a phrase's full text, or [] if the phrase is surely complete."""
     if not is_cut(new.text) and (new.place is not Place.TITLE or new.text[-1].isdecimal()):
         return []
     key = key_of(new.text)
@@ -294,7 +296,7 @@ def _is_same_kind(old: Phrase, new: Phrase) -> bool:
 
 
 def _better_terms(old: Phrase, new: Phrase) -> Terms | None:
-    """Pick the more reliable terms of two copies of a phrase. OCR loses symbols and points."""
+    """Pick the more reliable terms of two copies of a phrase. OCR may drop "$" or "."."""
     has_money = any(amount.unit != PERCENT for amount in find_amounts(old.text))
     if has_money and not (old.terms or new.is_exact):
         return None  # OCR garbled the words that ruled out a price, such as "minimum order".

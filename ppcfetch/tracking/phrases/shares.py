@@ -27,7 +27,7 @@ _DAY = timedelta(days=1)
 
 
 def widen_share(history: History, finding: Finding, shown: Sequence[Sighting], by: date) -> None:
-    """Raise a move's fraction to cover the ads `shown` on day `by`, or their earlier last day."""
+    """Raise a move's `share` to that of the ads `shown`, counted no later than day `by`."""
     _raise_share(history, finding, *_count_shown(shown, by))
 
 
@@ -40,18 +40,18 @@ def widen_share_by_old_ads(history: History, change: Finding, *others: Finding) 
         replaced = [seen for seen in shown if day - RECENT <= seen.version.last_day <= last]
         return _count_shown(replaced, day - _DAY) if replaced else None
 
-    for dated in (change, *others):
-        move, day = dated.move, dated.day
+    for event in (change, *others):
+        move, day = event.move, event.day
         if move.kind not in REPLACING or not move.old_phrase_id:
             continue
         if counted := count_replaced(move.old_phrase_id, day, max(day, move.old_last_day or day)):
-            _raise_share(history, dated, *counted)
+            _raise_share(history, event, *counted)
 
 
 def find_outgrown(
     history: History, found: Findings, day: date, shown: Sequence[Sighting]
 ) -> Finding | None:
-    """Return a spread move if an offer, launched in too few ads to notify of, now has enough."""
+    """Return an `OFFER_SPREAD` move if an offer too small to report has since grown enough."""
     offer = shown[0].phrase
     launches = found.changes_to(offer.topic, offer.advertiser_id, day - ACTIVE)
     is_stored = launches and all(launch.event_id and launch.day < day for launch in launches)

@@ -96,7 +96,7 @@ def store_findings(
     phrases: Mapping[int, Phrase],
 ) -> None:
     """Insert an event for each pair of a move and its extra columns, such as `is_news`."""
-    if rows := [_event_parameters(dated, phrases) | {**extra} for dated, extra in found]:
+    if rows := [_event_parameters(event, phrases) | {**extra} for event, extra in found]:
         connection.execute(_INSERT_EVENT, rows)
 
 
@@ -104,23 +104,23 @@ def revise_findings(
     connection: Connection, found: Iterable[Finding], phrases: Mapping[int, Phrase]
 ) -> None:
     """Update stored moves. Each keeps its position in the news, so it is not sent again."""
-    if rows := [_event_parameters(dated, phrases) for dated in found]:
+    if rows := [_event_parameters(event, phrases) for event in found]:
         connection.execute(_UPDATE_EVENT, rows)
 
 
-def _event_parameters(dated: Finding, phrases: Mapping[int, Phrase]) -> dict[str, Any]:
-    move = dated.move
+def _event_parameters(event: Finding, phrases: Mapping[int, Phrase]) -> dict[str, Any]:
+    move = event.move
     kind = Kind.WORDING_CHANGED if move.old_phrase_id else Kind.WORDING_NEW
     return {
-        "id": dated.event_id,
+        "id": event.event_id,
         "kind": (Kind.WORDING_ENDED if move.kind in ENDINGS else kind).value,
-        "day": dated.day,
-        "away_since": dated.away_since,
-        "advertiser": dated.advertiser_id,
-        "ads": dated.ads,
-        "creatives": list(dated.creative_ids[:SHOWN]),
-        "old": dated.old_creative_id,
+        "day": event.day,
+        "away_since": event.away_since,
+        "advertiser": event.advertiser_id,
+        "ads": event.ads,
+        "creatives": list(event.creative_ids[:SHOWN]),
+        "old": event.old_creative_id,
         "is_offer": phrases[move.phrase_id].terms is not None,
-        "is_doubted": dated.is_doubted,
+        "is_doubted": event.is_doubted,
         "move": msgspec.json.encode(move).decode(),
     }

@@ -173,15 +173,15 @@ class _Batch:
         moves: list[tuple[Finding, Mapping[str, Any]]] = []
         for group, group_ids in ids.items():
             columns = self._event_columns(group)
-            for dated in detector.judge(
+            for event in detector.judge(
                 map(versions.__getitem__, group_ids), is_inferred=not columns["is_news"]
             ):
                 is_major_offer = (
-                    history.phrases[dated.move.phrase_id].terms and not dated.move.is_minor
+                    history.phrases[event.move.phrase_id].terms and not event.move.is_minor
                 )
                 # From the week before a domain's first check, only major offers are news.
                 is_news = group.pending == "first" and is_major_offer
-                moves.append((dated, columns | {"is_news": True} if is_news else columns))
+                moves.append((event, columns | {"is_news": True} if is_news else columns))
         revise_findings(self._connection, detector.revise(topics), history.phrases)
         store_findings(self._connection, moves, history.phrases)
         self._mark_evaluated(loader, history, versions)
@@ -200,12 +200,12 @@ class _Batch:
         history, detector = self._build_detector(loader, [*versions.values()])
         news_from = date.max if domain.is_taken_down else self._queued.news_from or date.max
         is_tracked = self._today > domain.tracked_from
-        moves = [(dated, is_tracked) for dated in detector.offers.find_returns(topics)]
+        moves = [(event, is_tracked) for event in detector.offers.find_returns(topics)]
         endings = detector.find_endings(UNSHOWN, topics)
         self._downgrade_endings(endings)
-        moves += [(dated, dated.day >= news_from) for dated in endings]
+        moves += [(event, event.day >= news_from) for event in endings]
         revise_findings(self._connection, detector.revise(topics), history.phrases)
-        events = ((dated, self.usual | {"is_news": is_news}) for dated, is_news in moves)
+        events = ((event, self.usual | {"is_news": is_news}) for event, is_news in moves)
         store_findings(self._connection, events, history.phrases)
         sightings.mark_reviewed(self._connection, versions, self._today, history)
         return len(ids) < self._limit
@@ -241,10 +241,10 @@ class _Batch:
         unmatched = (claim for claim in claims if claim.finding.event_id not in matched_ids)
         matched += correct_claims(history, returns, unmatched)
         revised += detector.revise(topics)
-        for dated, event_id in matched:
-            dated.event_id = event_id
-        revise_findings(connection, [*revised, *(dated for dated, _ in matched)], history.phrases)
-        new = ((dated, self.usual) for dated in (*moves, *returns) if dated.event_id is None)
+        for event, event_id in matched:
+            event.event_id = event_id
+        revise_findings(connection, [*revised, *(event for event, _ in matched)], history.phrases)
+        new = ((event, self.usual) for event in (*moves, *returns) if event.event_id is None)
         store_findings(connection, new, history.phrases)
         self._mark_evaluated(loader, history, versions)
 

@@ -89,6 +89,7 @@ def rows_of_offer(
 ) -> Iterator[_RunRow]:
     """Yield a row for each run of one advertiser's offer. `stops` counts ads by last day."""
     runs = join_runs(cohort.run for cohort in ads)
+    # Ads and moves belong to a run until the next run starts.
     starts = [date.min, *(run.first_day for run in runs[1:]), date.max]
     moves = sorted(moves, key=lambda event: (event.day, _reach(event), event.id))
     for run, start, end in zip(runs, starts, starts[1:], strict=False):
@@ -119,6 +120,7 @@ def _build_row(
     change_days = [event.day for event in replacements if event.day >= since]
     replaced_on = None if is_shown else min(change_days, default=None)
     recent = (day for day in change_days if is_shown and day > run.last_day - LAG)
+    # A replacement ends the run early, but never before the day after its last showing.
     ends_on = min(run.ends_on, max(replaced_on or date.max, run.last_day + _DAY))
     started = Counter({cohort.run.first_day: cohort.ads for cohort in ads})
     days = sorted({*started, *stopped})

@@ -136,7 +136,10 @@ def read_all_older(connection: Connection, domain: str, checked_at: datetime) ->
 
 
 def read_ready(connection: Connection, asked: Sequence[NewAds]) -> Mapping[str, int | None]:
-    """Map each domain whose older ads are read to the preview limit, or None if all are read."""
+    """Return the domains for which enough older ads are read.
+
+    Each maps to the preview limit if it has more active ads than that, and otherwise to None.
+    """
     parameters = {
         "domains": [new_ads.domain for new_ads in asked],
         "bases": [new_ads.base for new_ads in asked],
@@ -151,7 +154,7 @@ def read_ready(connection: Connection, asked: Sequence[NewAds]) -> Mapping[str, 
 
 
 def read_newest_unread(connection: Connection, domain: str, since: date) -> date | None:
-    """Return the first day of the newest unread text ad, or None if none began since `since`."""
+    """Return when the newest text ad without stored text began; None if before `since`."""
     began = connection.scalar(_SELECT_NEWEST_UNREAD, {"domain": domain, "since": start_of(since)})
     return archive_day(began) if began else None
 

@@ -175,6 +175,7 @@ def record_words(connection: Connection, domain: str, ads: Sequence[NewWords]) -
                 phrase for piece in preview.pieces for phrase in by_piece[ad.advertiser_id, piece]
             ]
             columns = phrase_columns(phrases)
+            # The ad was only read again, not edited: correct its current version in place.
             if reporting is None or (row.version_id and _is_same_preview(row, columns)):
                 if columns["phrase_ids"] != row.phrase_ids:
                     correct_versions(connection, {row.version_id: phrases}, "corrected")
@@ -199,7 +200,7 @@ def allow_time(connection: Connection, versions: int) -> None:
 def correct_versions(
     connection: Connection, phrases: Mapping[int, Sequence[Phrase]], pending: str
 ) -> None:
-    """Replace the phrases of versions, by version ID. Evaluated ones get the state `pending`."""
+    """Replace the phrases of versions, by version ID, and set `pending` where it is NULL."""
     rows = [{"id": key, "pending": pending, **phrase_columns(new)} for key, new in phrases.items()]
     if rows:
         connection.execute(_CORRECT_VERSION, rows)

@@ -192,10 +192,10 @@ class StoredHistory:
             if phrase.terms and wording_number(phrase) in wordings
         }
         quoted = self._load_move_phrases(
-            dated
-            for dated in moves
-            if not dated.move.wording
-            or not alike_ids.isdisjoint((dated.move.phrase_id, dated.move.old_phrase_id))
+            event
+            for event in moves
+            if not event.move.wording
+            or not alike_ids.isdisjoint((event.move.phrase_id, event.move.old_phrase_id))
         )
         # Load the ads of those moves and similar phrases, then the moves of the added topics.
         self._load_topics(
@@ -207,8 +207,8 @@ class StoredHistory:
             connection, domain, {topic for topic in self._topics - topics if topic > 0}
         )
         self._load_move_phrases(moves)
-        distinct = {dated.event_id: dated for dated in moves}.values()
-        in_order = sorted(distinct, key=lambda dated: (dated.day, dated.event_id))
+        distinct = {event.event_id: event for event in moves}.values()
+        in_order = sorted(distinct, key=lambda event: (event.day, event.event_id))
         return self._build_history(), Findings(in_order)
 
     def note_first_day(self, history: History) -> None:
@@ -239,8 +239,8 @@ class StoredHistory:
     def _load_move_phrases(self, moves: Iterable[Finding]) -> list[Phrase]:
         ids = {
             key
-            for dated in moves
-            for key in (dated.move.phrase_id, dated.move.old_phrase_id)
+            for event in moves
+            for key in (event.move.phrase_id, event.move.old_phrase_id)
             if key
         }
         self._load_phrases(ids)
