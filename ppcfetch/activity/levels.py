@@ -205,7 +205,7 @@ class Activity:
         return {name: ads for name, ads in sorted(counts, key=lambda item: -item[1]) if ads}
 
     def change(self, first: date, last: date) -> Change | None:
-        """Return the change in level over a period. Pages use `comparison` instead.
+        """Return the change in level over a period, for programs. Pages use `comparison`.
 
         Return None if the period has no level yet, or begins less than a week after `first_day`.
         """

@@ -43,8 +43,8 @@ def revise_acts(
 ) -> _Revision:
     """Revise the `known` acts, given by event ID, and detect new acts from day `since` on."""
     total, acts = add_up(by_format.values()), dict(known)
-    recent = {key: act for key, act in known.items() if act.day + act.act.days > since}
-    acts |= {key: with_late_ads(by_format, act) for key, act in recent.items()}
+    recent = {key: stored for key, stored in known.items() if stored.day + stored.act.days > since}
+    acts |= {key: with_late_ads(by_format, stored) for key, stored in recent.items()}
     disproved = {key: fall for key, fall in recent.items() if is_undone(total, fall)}
     if any(_is_undecided(total, fall) for fall in disproved.values()):
         return _Revision(known, (), ())
@@ -82,14 +82,17 @@ def _confirmed_on(fall: DatedAct) -> int:
 
 
 def _is_undecided(total: Series, fall: DatedAct) -> bool:
-    """Return whether a fall's late ads may have just ended, or are too recent to show a cutback."""
+    """Return whether it is too early to revise a fall whose late-listed ads still seem to run.
+
+    Those ads may have just ended, or may be too recent to show that the fall was a cutback.
+    """
     days = _contradicting_days(total, fall)
     may_be_cutback = TODAY - days[0] < WEEK + RUNNING and stays_low(total.regular, fall.day)
     return days[-1] >= TODAY - RUNNING and (days[-1] <= _confirmed_on(fall) or may_be_cutback)
 
 
 def _redate_fall(total: Series, fall: DatedAct) -> DatedAct | None:
-    """Return the fall moved to the last day of its late ads; None if those ads kept running."""
+    """Move a fall to the last day of its late-listed ads; None if those ads kept running."""
     day = _contradicting_days(total, fall)[-1]
     if day >= TODAY - RUNNING or day > _confirmed_on(fall) + WEEK:
         return None

@@ -169,7 +169,9 @@ def _detect_launch(year: _Year, day: int) -> DatedAct | None:
     ):
         return None
     format_acts = year.between(day - WEEK, day, Kind.FORMAT_NEW)
-    if any(day < act.day + act.act.days and 2 * act.ads >= sum(week) for act in format_acts):
+    if any(
+        day < other.day + other.act.days and 2 * other.ads >= sum(week) for other in format_acts
+    ):
         return None  # These ads are already reported as a new format.
     rises = year.between(day - MONTH, day + WEEK, *{act.kind for act in year.known} - FALLS)
     reported_level = max((rise.act.after for rise in rises), default=0)
@@ -200,6 +202,7 @@ def _detect_stop(year: _Year, day: int) -> DatedAct | None:
         _recent_level(levels, day + 1) for levels in (total.regular, total.whole)
     )
     max_unlisted = max(1, limits.BIG_SHARE * listed_level)
+    # No ad may have been shown in those two weeks, even if it has since left the archive.
     if any(total.listed[fortnight]) or any(total.unlisted[fortnight]):
         return None
     # Too many removed ads may still run.
@@ -215,7 +218,7 @@ def _detect_stop(year: _Year, day: int) -> DatedAct | None:
 
 
 def _detect_cutback(year: _Year, day: int) -> DatedAct | None:
-    """Detect a cutback: for two weeks after `day`, ads run at half the usual level or less."""
+    """Detect a cutback: for two weeks, some ads still run, but at most half the usual level."""
     total, fortnight = year.total, slice(day + 1, day + 1 + SETTLED)
     if not (
         MONTH <= day <= TODAY - SETTLED
@@ -225,6 +228,7 @@ def _detect_cutback(year: _Year, day: int) -> DatedAct | None:
     ):
         return None
     before, after = usual_level(total.regular, day), median_high(total.regular[fortnight])
+    # Date the cutback by the last day above half the usual level.
     fell_on = max(
         index for index in range(day + 1) if total.regular[index] > limits.CUTBACK_SHARE * before
     )

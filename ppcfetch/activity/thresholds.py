@@ -18,8 +18,7 @@ DAILY_SHARE = 0.9
 SETTLED = 14
 """A fall is provisional until it has lasted this long, because new ads can be listed late."""
 SHORTEST_STOP = SETTLED - RUNNING
-"""A stop stays valid if this many days remain without ads; its last days were still being
-listed."""
+"""A stop needs only this many empty days to stay valid: ads of its last days may be listed late."""
 STALL = 24
 """The longest observed delay in listing new ads: three weeks, plus the archive's usual lag."""
 
@@ -31,7 +30,7 @@ KNOWN_DAYS = 14
 MONTH = 28
 """The recent level is measured over this period. Ads after a gap this long are a return."""
 LATE = 30
-"""How long before the previous check an act may have begun and still be found."""
+"""A check looks for acts that began up to this long before the previous check."""
 STALE = 60
 """An older act is not reported as news, for example after months without a check."""
 FEW_ADS = 3

@@ -84,8 +84,7 @@ def write_acts(connection: Connection, check: CountedCheck, counts: Counts) -> N
             )
     stop = lasting_stop(kept.values())
     for dated in new_acts:
-        # Late-listed ads can reveal a cutback before a stored stop, which already reported the
-        # drop.
+        # Late-listed ads can reveal a cutback before a stop that users already know of.
         is_redundant = dated.kind is Kind.ADS_CUT_BACK and stop is not None and dated.day < stop.day
         is_news = not is_redundant and _is_news(
             check, dated, is_lasting_stop=dated is lasting_stop(new_acts)

@@ -261,9 +261,9 @@ def write_events(raw: Raw, check: CompleteCheck, *, is_partial: bool = False) ->
         return
     _write_domain_events(raw, check, previous, values)
     _write_advertiser_events(raw, values, ask(raw, _SELECT_STATE_CHANGES, values).fetchall())
-    reported_ads = sum(row.ads for row in ask(raw, _INSERT_NEW_AD_EVENTS, values).fetchall())
+    recent_ads = sum(row.ads for row in ask(raw, _INSERT_NEW_AD_EVENTS, values).fetchall())
     # Older ads were not in `pending_ads`, so their events must be backfilled.
-    if reported_ads < (previous.new or 0) or (is_first and check.found):
+    if recent_ads < (previous.new or 0) or (is_first and check.found):
         ask(raw, _QUEUE_BACKFILL, values)
     ask(raw, _QUEUE_ACTIVITY, {**values, "news_from": today if is_first else previous_day + _DAY})
     if today > previous_day:

@@ -67,7 +67,9 @@ class Event:
     away_since: date | None = None
     """When an advertiser or phrase was last shown before its absence, or a takedown began."""
     read_ads: int | None = None
+    """How many of the domain's active ads had their text read; None if all did."""
     is_doubted: bool = False
+    """Whether an amount comes from a single picture, which OCR may have misread."""
     is_offer: bool = False
     verdict: Verdict | None = None
     """Whose account the advertiser is, for the viewer. None if unknown or followed directly."""
@@ -134,7 +136,7 @@ class Event:
     message_quote: str = ""
     """A new phrase, quoted with its ad's headline or opening. Set by `with_details`."""
     is_only_listed: bool = False
-    """Whether the act may not open this period's report, as it belongs to another's."""
+    """Whether the act is listed without being the top story, which it is in another period."""
     later_ads: int = 0
     """In the row of a third-party advertiser's arrival, the number of ads that it started later."""
     payer: str = ""

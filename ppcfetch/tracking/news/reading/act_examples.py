@@ -11,7 +11,7 @@ from ppcfetch.words import plain
 
 _MAX_EXAMPLES = 3
 _MIN_WORDS, _MAX_WORDS = 2, 20
-"""The minimum length of an excerpt, and how far into a phrase excerpts are taken."""
+"""An excerpt has at least `_MIN_WORDS` words, all among its phrase's first `_MAX_WORDS`."""
 
 
 def distinct_ads(ads: Sequence[StoredAd]) -> Sequence[StoredAd]:
@@ -51,6 +51,7 @@ def _excerpts(phrase: str, brand_words: Sequence[str]) -> Iterator[str]:
     is_non_brand = [word.casefold().strip(".,:®™") not in brand_words for word in words]
     if any(is_non_brand):
         yield phrase
+    # Here `_MIN_WORDS` also serves as a length in characters.
     is_significant = [
         non_brand and len(word) > _MIN_WORDS
         for word, non_brand in zip(words, is_non_brand, strict=True)

@@ -60,7 +60,7 @@ FROM unnest(CAST(:domains AS text[]), CAST(:first_days AS date[])) AS asked (nam
 JOIN events ON {_IN_PERIOD_SQL}
 """)
 
-# One row per story to load, with its event `ids`, plus rows without `ids` that count the others.
+# One row per story (one offer's moves) to load, with its event `ids`; other rows count the rest.
 # `moves` unpacks the owner's moves of the period.
 # `measured` adds each move's reach, and the launch or stop in whose days it falls.
 # `grouped` sums the reach of the same move in all wordings, such as one cut in 42 towns.

@@ -111,6 +111,7 @@ def _is_launch(event: Event) -> bool:
 
 
 def _is_late_act(event: Event) -> bool:
+    """Return whether an act was reported over two weeks after it became certain."""
     if event.act is None or event.position is None:
         return False
     established = established_on(event.kind, event.day, event.act)

@@ -97,7 +97,7 @@ def first_day_of(event: Event) -> date:
     """Return when an event began. Merged new ads may have started on many days."""
     if event.kind is not Kind.NEW_ADS:
         return event.day
-    return min(event.day for event in event.parts or (event,))
+    return min(part.day for part in event.parts or (event,))
 
 
 def read_entries(

@@ -43,7 +43,7 @@ from ppcfetch.tracking.news.rows.ranking import (
     with_clients,
 )
 
-_SHORT = 3
+_LATEST_ROWS = 3
 """The number of rows in the *Latest* section."""
 _PAGE_SIZE = 100
 
@@ -106,20 +106,20 @@ def read_latest(
     rows.sort(key=lambda row: not is_update(row))
     row_count = len(rows)
     rows = [row for row in rows if row.kind is not Kind.NEW_ADS or is_warning(row)] or rows
-    omitted_count = row_count - len(rows[:_SHORT])
+    omitted_count = row_count - len(rows[:_LATEST_ROWS])
     rows = _top_rows_with_newest(rows)
     last_marker = max(marks, key=lambda marker: marker.day, default=None)
     if last_marker and last_marker.id not in by_id and last_marker.day <= (on or date.max):
         is_old = dated_from(last_marker.kind, last_marker.day) < first_day
         index = len(rows) if is_old else sum(map(is_update, rows))
         rows.insert(index, replace(last_marker, is_only_listed=is_old))
-    rows = [*rows[:1], *by_day(rows[1:_SHORT])]
+    rows = [*rows[:1], *by_day(rows[1:_LATEST_ROWS])]
     return with_details(connection, rows, ads=SHOWN) if rows else (), omitted_count
 
 
 def _top_rows_with_newest(ranked: Sequence[Event]) -> list[Event]:
     """Return the top rows. The newest non-minor row replaces the last, unless that is a warning."""
-    top = list(ranked[:_SHORT])
+    top = list(ranked[:_LATEST_ROWS])
     major = (row for row in ranked if not is_minor(row))
     newest = max(major, key=lambda row: row.day, default=None)
     if newest and all(row.day < newest.day for row in top) and not is_warning(top[-1]):

@@ -195,7 +195,10 @@ def set_aside(ranked: Sequence[Event]) -> tuple[list[Event], list[Event]]:
 
 
 def is_update(row: Event) -> bool:
-    """Return whether a row counts as an update in e-mail subjects and in the inbox."""
+    """Return whether a row counts as an update in e-mail subjects and in the inbox.
+
+    Minor changes and routine new ads do not.
+    """
     return not (is_minor(row) or is_routine(row))
 
 
@@ -309,7 +312,10 @@ def _is_counted_in(arrival: Event, new_ads: Event) -> bool:
 
 
 def _shares_row(arrival: Event, new_ads: Event) -> bool:
-    """Return whether new ads join an arrival's row. A third party's later ads do so too."""
+    """Return whether new ads join an arrival's row.
+
+    Later ads join only if the advertiser is a warning, or is unreviewed at a client.
+    """
     is_outsider = is_warning(arrival) or (arrival.concerns_client and arrival.position is not None)
     is_later = new_ads.day >= arrival.day or new_ads.fetch_id > arrival.fetch_id
     return _is_counted_in(arrival, new_ads) or (is_outsider and is_later)

@@ -73,6 +73,7 @@ def chain_moves(events: Iterable[Event]) -> list[list[Event]]:
             continue
         wording_key = event.domain.name, event.advertiser_id, move.wording
         replaced = move.old_topic if move.kind in REPLACING else None
+        # An ending (`away_since`) continues its own offer's chain, a change the replaced offer's.
         chain = open_chains.pop((*wording_key, move.topic if event.away_since else replaced), [])
         if not chain:
             chains.append(chain)
@@ -83,7 +84,7 @@ def chain_moves(events: Iterable[Event]) -> list[list[Event]]:
 
 
 def _may_be_step(event: Event, move: Move) -> bool:
-    """Exclude minor moves, possible misreadings, and offers that only spread to more ads."""
+    """Return False for minor moves, possible misreadings, and offers that only spread."""
     is_unclear = event.is_doubted and move.kind is MoveKind.OFFER_CHANGED
     return not (move.is_minor or is_unclear or move.kind is MoveKind.OFFER_SPREAD)
 

@@ -242,5 +242,4 @@ _LINE_BUILDERS: Mapping[Kind, Callable[[Event, date | None], Line]] = {
     Kind.WORDING_ENDED: _ended_wording_line,
     Kind.BRAND: _brand_finding_line,
 }
-"""The kinds that need more than `_ad_count_line`: another subject, or text that varies by
-verdict."""
+"""Builders for the kinds whose subject is not an ad count, or whose text depends on a verdict."""

@@ -88,9 +88,10 @@ def describe_move(event: Event, today: date) -> Line:
 
 
 def _root_clause(row: Event, others: Clause) -> Clause:
-    """Return an empty clause with a row's grounds, the first wording first.
+    """Return an empty clause with the events on which a row's whole sentence depends.
 
-    If the sentence is true of the `others` too, those take the place of a withdrawn first wording.
+    That is the row's first wording. If the sentence is also true of the `others`, their events
+    follow, so that it stays valid when the first is withdrawn.
     """
     if is_summary(row):
         return Clause((), grounds_of(*row.members), is_shared=True)
@@ -394,9 +395,8 @@ def _named_variants(row: Event) -> Clause:
     """Name the products or places of a phrase's variants: "; the same goes for York and Leeds"."""
     parts_by_name = dict[str, list[Event]]()
     for part, name in zip(row.parts[1:], _differing_words(row.phrase, row.variants), strict=False):
-        if (
-            len(name.split()) <= _MAX_DIFFERING_WORDS
-        ):  # A longer difference is a rewording or a misreading.
+        # A longer difference is a rewording or a misreading.
+        if len(name.split()) <= _MAX_DIFFERING_WORDS:
             parts_by_name.setdefault(name, []).append(part)
     if not parts_by_name:
         return Clause()
