@@ -9,6 +9,7 @@ Person n has list n, the session `session-n`, the API key `ppcfetch_key-n`, the 
 
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
+from threading import Lock
 
 import psycopg
 from sqlalchemy import create_engine
@@ -28,6 +29,8 @@ from tests.support.site import PASSWORD
 MARKETS, SCHEMA = 10, "0034"
 ADVERTISER_CHECK = 40_000
 """The check of the first market's first reseller."""
+_MIGRATING = Lock()
+"""Several sites are loaded in threads, but Alembic keeps its state in global variables."""
 
 # An advertiser that was checked as a whole has its ads a second time, under its own ID.
 _CHECK_ADVERTISER = """
@@ -101,7 +104,8 @@ def load_site(url, markets=MARKETS, now=None):
 
 def load_old_site(url, markets=MARKETS, now=None):
     """Fill an empty database, and leave it at `SCHEMA`."""
-    upgrade(url, to=SCHEMA)
+    with _MIGRATING:
+        upgrade(url, to=SCHEMA)
     domains = DOMAINS[: markets * MARKET]
     people = {
         "domains": domains,
@@ -127,7 +131,8 @@ def load_old_site(url, markets=MARKETS, now=None):
 
 def upgrade_site(url):
     """Migrate what `load_old_site` has loaded, and do what sweeps do after an upgrade."""
-    upgrade(url)
+    with _MIGRATING:
+        upgrade(url)
     engine = create_engine(url, connect_args={"options": "-c jit=off"})
     with _connect(url) as connection:
         connection.execute(_SINCE_THE_UPGRADE)
