@@ -104,6 +104,11 @@ def describe_total(total: TotalRange | None, fetch: Fetch | None) -> str:
     return f"{number(total.lower)}–{number(total.upper)}"
 
 
+def link_tag(url: str, text: str) -> Markup:
+    """Return an HTML link with the URL and the text escaped."""
+    return Markup('<a href="{}">{}</a>').format(url, text)
+
+
 def joined(*parts: str | Markup) -> Markup:
     """Join the non-empty sentences with spaces, escaping any that are plain text."""
     return Markup(" ").join(part for part in parts if part)

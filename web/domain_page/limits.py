@@ -7,7 +7,6 @@ of archive pages or billed requests. `render` calls this module.
 from dataclasses import replace
 
 from flask import url_for
-from markupsafe import Markup
 
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.errors import NotAllowedNow, WaitReason
@@ -15,7 +14,7 @@ from ppcfetch.fetching.refresh.fetch import FetchState
 from ppcfetch.fetching.refresh.postgres.budget import describe_next_check, limit_reached
 from ppcfetch.fetching.refresh.request import TooManyActive
 from ppcfetch.words import _
-from web.domain_page.bar import Action, Bar, State, joined
+from web.domain_page.bar import Action, Bar, State, joined, link_tag
 from web.domain_page.freshness import with_refusal
 from web.http.visitor import current_user, services, site
 
@@ -25,7 +24,7 @@ def describe_refusal(refusal: NotAllowedNow | None) -> str:
     if not isinstance(refusal, TooManyActive):
         return str(refusal or "")
     url = url_for("accounts.show", _anchor="checks")
-    return joined(str(refusal), Markup('<a href="{}">{}</a>').format(url, _("See them")))
+    return joined(str(refusal), link_tag(url, _("See them")))
 
 
 def within_limits(bar: Bar, page: DomainPage) -> Bar:

@@ -11,7 +11,7 @@ from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.days import archive_day
 from ppcfetch.fetching.refresh.fetch import Fetch, FetchState
 from ppcfetch.words import _, day_in_words, plural
-from web.domain_page.bar import NOTHING
+from web.domain_page.bar import NOTHING, link_tag
 from web.domain_page.cache import page_cache
 from web.domain_page.ended_bar import NEARLY
 from web.http.visitor import services
@@ -47,7 +47,7 @@ def link_to_outcome(page: DomainPage) -> Markup:
     if not phrase:
         return NOTHING
     url = url_for("pages.fetch", domain=page.domain.name, fetch_id=fetch.id)
-    return Markup('<a href="{}">{}</a>').format(url, phrase)
+    return link_tag(url, phrase)
 
 
 def _cached_outcome(page: DomainPage, fetch: Fetch) -> CheckOutcome:
