@@ -151,7 +151,7 @@ class NewsKind:
     is_reported: bool = True
     """Whether a client report lists it. No report lists a minor move."""
     size: float = 0.02
-    """The size assumed for ranking if there is no amount: 0.2 ranks like a price cut of 20%."""
+    """Ranks news without an amount (`news.rows.reach`): 0.2 equals a 20% cut in as many ads."""
     past: str = ""
     """Replaces a present-tense `sentence` when a past period is described."""
 

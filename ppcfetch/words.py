@@ -3,8 +3,8 @@
 The site and the commands share these helpers. `make words` writes a gettext catalogue for a
 translator; without that file, sentences appear as in the source.
 
-Only text for visitors is translatable. Diagnostics are not, so that searching the source for one
-finds the code that produced it.
+Only text for visitors is translatable. Diagnostic messages are written in the code that raises
+them, so that searching for a message finds its rule.
 """
 
 import re

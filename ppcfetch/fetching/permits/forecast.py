@@ -110,7 +110,10 @@ class Upcoming:
 
 @dataclass(slots=True)
 class _Work:
-    """The requests `left` for one job, or for a group of `jobs` with the same requester."""
+    """The remaining work of one job, or of a group of `jobs` with the same requester.
+
+    `left` counts the requests to go, and `pages` those done. Unless `is_known`, `left` is a guess.
+    """
 
     claims: Sequence[Claim]
     left: int
@@ -145,10 +148,10 @@ def read_forecast(connection: Connection, job_id: int) -> Forecast | None:
     def simulate(requests: int) -> tuple[int, timedelta]:
         """Return the permits granted, and the time taken, until the job has sent `requests`."""
         target = replace(work[job_id], left=requests)
-        permits, is_last = _Simulation({**work, job_id: target}, queue, plan, interval).until(
+        permits, needs_refill = _Simulation({**work, job_id: target}, queue, plan, interval).until(
             job_id
         )
-        extra = refill if is_last else 0
+        extra = refill if needs_refill else 0
         credit = timedelta(seconds=min(elapsed, interval * (1 + extra)))
         return permits, max(pace.time_for(permits + extra) - credit, pace.wait)
 
@@ -298,6 +301,7 @@ def _count_background_permits(job: int, work: Mapping[int, _Work], turns: Turns,
         if other is target or _is_urgent(claim):
             continue
         if claim.requester == job_claim.requester:
+            # `cap` is the most pages that the other job reads before the target job finishes.
             is_behind = (claim.turn, claim.job) > (job_claim.turn, job_claim.job)
             cap = (
                 rounds - is_behind

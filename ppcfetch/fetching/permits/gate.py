@@ -4,8 +4,8 @@ A worker calls `Gate.acquire` just before each search, so a late start never cau
 is not the job's turn, the job frees its thread and joins the permit queue, from which
 `Gate.call_next` wakes it. That wait counts neither as an attempt nor as running time.
 
-Jobs keep their positions while the archive blocks us, and the daily budget excludes whole priority
-classes. Without Redis no job can be woken, so jobs wait in their threads.
+Jobs keep their positions while the archive blocks us. A priority class whose daily request budget
+is used up is skipped. Without Redis no job can be woken, so jobs wait in their threads.
 """
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -114,6 +114,7 @@ class Gate:
     ) -> Permit | timedelta:
         """Call `acquire` if the job is far enough ahead in the queue; else raise NoPermit."""
         contenders = queue
+        # With plenty of free permits, ignore the jobs ahead of this one.
         if free[Pool.BULK].permits >= AT_ONCE:
             contenders = replace(
                 queue, claims=[claim for claim in queue.claims if claim.job == job]

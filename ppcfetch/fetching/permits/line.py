@@ -129,6 +129,7 @@ def read_line(connection: Connection, plan: Plan, also: Collection[int] = ()) ->
     now, turns_json = connection.execute(_SELECT_TURNS).one()
     limits = {pool.value: count for pool, count in FIRST_JOBS.items()}
     rows = connection.execute(_SELECT_FRONT_JOBS, {**limits, "also": list(also)}).all()
+    # Waking a job sets `admitted` and `due_at`, so these jobs were woken but took no permit.
     late = [row for row in rows if row.needs_permit and row.admitted and row.due_at < now - PROMPT]
     unstarted = Counter(row.pool for row in late if row.state == "queued")
     stalled_pools = {pool for pool, count in unstarted.items() if count >= LATE_JOBS}

@@ -12,7 +12,8 @@ from ppcfetch.days import LAG, start_of
 from ppcfetch.fetching.refresh.fetch import SAME_TOP
 
 _MAX_READING_TIME = 2 * SAME_TOP
-"""A slower check misses ads that move to the top. This allows one wait for an hourly limit."""
+"""A slower check is not exact, since unread ads move to pages that it has already read. The limit
+allows for one wait at a provider's hourly limit."""
 
 
 @dataclass(frozen=True, slots=True)

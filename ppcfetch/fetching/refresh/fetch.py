@@ -135,7 +135,9 @@ class Fetch:
     needs_consent: bool = False
     """Whether the check stopped at its ceiling. If it is the domain's latest, it can continue."""
     broke_off: bool = False
-    """Whether the listing ended far below the archive's reported total; see `list_end`."""
+    """Whether the listing ended far below the archive's reported total.
+
+    Such a check is partial, unless this has lasted long enough to be accepted; see `list_end`."""
 
     def is_requested_by(self, user_id: int | None) -> bool:
         """Return whether a user requested the check. A scheduled check is only charged to them."""
@@ -186,7 +188,7 @@ IN_THE_FUTURE = f"> clock_timestamp() + interval '{_CLOCK_TOLERANCE.seconds} sec
 """SQL to append to a timestamp column: true if the clock has been set back since it was written."""
 
 
-# A takedown is suspected if fewer than 5% of at least 20 expected ads remain.
+# `has_shrunk` is true if fewer than 5% of at least 20 expected ads remain.
 MIN_TO_SHRINK = 20
 SHRUNK_TO = 0.05
 
@@ -223,7 +225,9 @@ class Shrinkage:
     is_doubted: bool = False
     """Whether a loss awaits confirmation. The next check is then full, and expects the same ads."""
     shrunk: bool = False
+    """Whether the unconfirmed loss is large enough for `has_shrunk`."""
     lost: int = 0
+    """The number of ads gone, once the loss is confirmed."""
 
     @classmethod
     def of(cls, found: int, before: int, *, was_doubted: bool) -> "Shrinkage":
@@ -233,6 +237,7 @@ class Shrinkage:
         known to have ads has succeeded.
         """
         shrunk = has_shrunk(found, before)
+        # Losing every ad counts as a loss, however few ads there were.
         if not shrunk and (found or not before):
             return cls()
         return cls(lost=before - found) if was_doubted else cls(is_doubted=True, shrunk=shrunk)

@@ -51,6 +51,7 @@ def judge_list_end(
     `broken_for` is how long the domain's listings have been breaking off. `stayed_short` means that
     the last complete check already accepted a short listing.
     """
+    # If the reported total has collapsed too, the listing is not at fault: this may be a takedown.
     if not is_below_total(found, total) or has_shrunk(total or 0, had):
         return ListEnd.ORDINARY
     if found >= WHOLE_SHARE * had:

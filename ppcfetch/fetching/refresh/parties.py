@@ -83,7 +83,7 @@ class Parties:
         return bool(others.people or others.background) or has_free_visit
 
     def successors(self) -> list[str]:
-        """Return the parties that could replace `charged`, the payer first; empty if it remains."""
+        """Return the parties to charge next, the payer first; none while `charged` is a party."""
         parties = [party for party in (*self.people, *self.background) if party != UNKNOWN]
         if self.charged in map(account_of, parties):
             return []

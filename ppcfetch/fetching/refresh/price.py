@@ -105,7 +105,8 @@ def price_check(size: Size, reach: WalkScope, running: Fetch | None = None) -> P
         total = None
     is_known = True
     pages_read = running.pages if running else 0
-    # Found ads raise `short_requests`, so a stopped check always seems nearly done.
+    # `short_requests` grows with the ads found, so a stopped check always seems nearly done. Trust
+    # that estimate only if it exceeds the pages read by a margin.
     end_margin = _CONFIRM_SEARCHES if running and running.needs_consent and pages_read else 0
     if kind is FetchKind.REFRESH and pages_read + end_margin <= size.short_requests:
         estimate = size.short_requests

@@ -179,6 +179,7 @@ def _wait_for_permit(run: Run, *, access: ArchiveAccess) -> Generator[None, None
         access.meter.require(run.lease.job)
     clock = access.clock
     started_at = clock.monotonic()
+    # Until a permit is granted, `permit` holds the time to wait.
     while not isinstance(permit := access.acquire(run.lease.job), Permit):
         run.check()
         if _elapsed(started_at, access) + permit > access.patience:

@@ -83,7 +83,7 @@ class PageChanges:
     new: int = 0
     """Ads that were not stored before."""
     changed: int = 0
-    """Stored ads whose content has changed, each counted once per fetch."""
+    """Stored ads whose `_compared_fields` have changed, each counted once per fetch."""
     formats: dict[AdFormat, int] = field(default_factory=lambda: defaultdict(int))
     days: dict[tuple[str, AdFormat, date | None], DayChange] = field(
         default_factory=lambda: defaultdict(DayChange)

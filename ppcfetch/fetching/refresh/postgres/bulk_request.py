@@ -175,7 +175,7 @@ class PostgresImports:
 
     def __init__(self, engine: Engine, window: int) -> None:
         self._engine = engine
-        self._window = window
+        self._admission_window = window
 
     def ask(self, domains: Sequence[DomainName], wish: BulkRequest) -> BulkResult:
         """Create a check and its job for each domain that is neither fresh nor active.
@@ -203,7 +203,7 @@ class PostgresImports:
                 " in 24 hours. Please check the rest later."
             )
             raise BudgetUsed(sentence.format(number(wish.pages_per_day)))
-        jobs = admit_committed(self._engine, self._window)
+        jobs = admit_committed(self._engine, self._admission_window)
         return BulkResult(fresh, len(active) + len(needed) - created, jobs)
 
     def look(self, domains: Sequence[DomainName], wish: BulkRequest) -> BulkResult:
@@ -221,7 +221,9 @@ class PostgresImports:
             resumed = continue_for_watcher(
                 connection, fetch, options, user_id, is_paced=wish.is_paced
             )
-        return BulkResult(0, int(not resumed), admit_committed(self._engine, self._window))
+        return BulkResult(
+            0, int(not resumed), admit_committed(self._engine, self._admission_window)
+        )
 
     def give_up(self, fetch: Fetch) -> None:
         """End a check that is blocked by its payer's limit, so that a new check can replace it."""

@@ -292,13 +292,13 @@ class PostgresFetches:
         window: int = WINDOW,
     ) -> None:
         self._engine = engine
-        self._window = window
+        self._admission_window = window
 
     def request(self, request: Request) -> RefreshResult:
         """Join the domain's active fetch, or make one with its job."""
         with translated(), self._engine.begin() as connection:
             row, joined = ask(connection, request)
-        jobs = admit_committed(self._engine, self._window, [row.job_id])
+        jobs = admit_committed(self._engine, self._admission_window, [row.job_id])
         return RefreshResult(fetch_of(row), jobs, joined)
 
     def get(self, fetch_id: int) -> Fetch:

@@ -1,7 +1,7 @@
 """Count the ads that a check expected but did not find, to detect a takedown.
 
 A check is one update of a domain's ads: a full check reads all of them, and a short check only the
-running ads. In a takedown, almost all ads vanish from Google's ad archive. The first check that
+running ads. In a takedown, almost all ads vanish from Google's ad archive. A check that first
 sees this is "doubted" until another confirms it. `ends` calls this module as a check finishes, and
 `refresh.missing_ads` has the rules.
 """
@@ -74,6 +74,7 @@ def judge_check(raw: Raw, check: EndedCheck) -> Shrinkage:
     The caller must have locked the domain.
     """
     found_again = check.found - check.new
+    # Skip the per-ad queries if the counters already show that enough ads remain.
     if check.found >= check.ads or found_again >= max(_SHORTCUT_MIN_ADS, check.ads * SHRUNK_TO):
         return Shrinkage()
     if found_again >= _SHORTCUT_MIN_RUNNING and _has_most_running(raw, check, found_again):

@@ -1,4 +1,4 @@
-"""Promote a check: move it from the bulk worker pool to the interactive pool, as a user waits.
+"""Promote a check that a user waits for: move it from the bulk to the interactive worker pool.
 
 A check is one update of a domain's ads. It is promoted by an explicit request, or sometimes by a
 mere visit to the domain's page. It then counts towards that user's concurrent checks and daily
@@ -117,7 +117,7 @@ def promote_on_visit(connection: Connection, request: Request, fetch: Fetch) -> 
 def promote_on_request(connection: Connection, request: Request, fetch: Fetch) -> None:
     """Make a check interactive and due now, for a button, the API or a command.
 
-    Joining a check that has already begun is free, until the user who is charged withdraws.
+    A check that has already begun uses none of this user's pages until the charged user withdraws.
     """
     parameters = {"fetch": fetch.id, "user": request.asked_by, "earlier": None}
     is_by_command = request.asked_by is None and fetch.reason in _BULK_REASONS

@@ -143,10 +143,11 @@ class PostgresRequesters:
             return [DomainName(name) for name in connection.scalars(_SELECT_DOMAINS, parameters)]
 
     def withdraw(self, fetch_id: int, user_id: int) -> bool:
-        """Withdraw a user's request and consent; return whether somebody else wants the check.
+        """Withdraw a user's request and consent; return whether the check is kept for others.
 
-        If nobody does, the check is cancelled. If only this user had consented, it stops and can be
-        continued later. Otherwise a remaining requester pays for the rest.
+        The check is cancelled if nobody else wants it, or the others have no pages left. If only
+        this user had consented, it stops and can be continued later. Otherwise a remaining
+        requester pays for the rest.
         """
         with translated(), self._writing.begin() as connection:
             return _withdraw(connection, fetch_id, user_id)

@@ -89,7 +89,7 @@ class Allowance:
     """The searches left in this billing period for the user's watches, lists and alerts."""
 
     def left(self, ordinary: int = 0) -> int | None:
-        """Return how much the user can spend on a check that has `ordinary` searches left."""
+        """Return the user's budget for a check with `ordinary` searches to its default limit."""
         return self.today if self.agreed is None else self.agreed + max(ordinary, 0)
 
     def refusal(self, purpose: str, searches: int) -> str | None:
@@ -117,7 +117,10 @@ class Allowance:
 def read_allowance(
     connection: Connection, quota: Quota, user_id: int | None, per_day: int | None
 ) -> Allowance:
-    """Return a user's remaining searches, given the daily limit. Commands have no limit."""
+    """Return a user's remaining searches. Commands (`user_id` None) have no limit.
+
+    `per_day` is the setting `PPCFETCH_PAGES_PER_DAY`.
+    """
     if user_id is None:
         return Allowance()
     now = connection.execute(text("SELECT clock_timestamp()")).scalar_one()

@@ -39,7 +39,7 @@ _PLAN_AT_EACH_RUN = b"SET LOCAL plan_cache_mode = force_custom_plan"
 
 # Locks the domain, and returns the thresholds for `_pending_ads`. No ad first shown before
 # `new_from` can be new: the last complete check is no older than the last full check, and a day is
-# added for rounding. `others` are the advertisers marked as somebody else's account.
+# added for rounding. `others` are the advertisers marked as neither owner nor partner.
 _LOCK_DOMAIN = f"""
 SELECT least(checked_at, walked_at, now(), (SELECT asked_at FROM fetches WHERE id = %(fetch)s))
         - CASE WHEN checked_at IS NULL THEN {RECENT.days + 1} ELSE {LATE.days + 1} END
@@ -307,7 +307,7 @@ def _possibly_resumed(page: PageChanges, known: Known) -> Iterator[Mapping[str, 
 
 
 def _pending_ads(page: PageChanges, known: Known, domain: Any) -> Iterator[Mapping[str, Any]]:
-    """Yield the newly found ads that may be news: begun recently, or run by somebody else."""
+    """Yield newly found ads that may be news: recent, or running for one of `domain.others`."""
     for ad in (stored.ad for stored in page.ads):
         is_recent = ad.first_shown is not None and ad.first_shown >= domain.new_from
         is_running = ad.last_shown is not None and ad.last_shown >= domain.running_from
