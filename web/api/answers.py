@@ -186,7 +186,7 @@ class Ads(Answer):
 
 
 class CheckState(StrEnum):
-    """The state of a check. All but `active` are final, until the check is requested again."""
+    """The state of a check. Only `active` is in progress; `asking` can be continued."""
 
     ACTIVE = FetchState.ACTIVE.value
     ASKING = "asking"

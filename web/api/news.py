@@ -1,6 +1,6 @@
 """The API view and models for news: changes in the ads of the domains that a user follows.
 
-Each event, such as a launch of ads or a price cut, has a serial number, its *position*. A client
+Each event, such as a launch of ads or a price cut, has a serial number, its *position*. A caller
 polls by passing the last response's `position` as `after`. `Question` models are requests and
 `Answer` models are responses; their docstrings are published in the OpenAPI document.
 """

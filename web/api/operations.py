@@ -46,7 +46,7 @@ class Operation:
     """The model of the query string, or of the body of a POST."""
     statuses: tuple[int, ...] = (HTTPStatus.OK,)
     needs_key: bool = False
-    """Whether an API key is required even if the site's pages are public."""
+    """Documents that an API key is required even on a public site. The view enforces this."""
 
     @property
     def name(self) -> str:

@@ -72,8 +72,8 @@ LEFT JOIN LATERAL (
 LEFT JOIN jobs ON jobs.id = latest.job_id
 """)
 
-# The domain with a user's highest scheduled page count in 30 days, provided that it used at least a
-# third of them, averaged two pages per check, and is still wanted.
+# The domain that used the most of a user's scheduled pages in 30 days. It must have used at least a
+# third of them, average at least two pages per check, and still be scheduled.
 _SELECT_COSTLIEST_DOMAIN = text(f"""
 SELECT domain FROM (
     SELECT domain, sum(pages) AS pages, count(*) AS checks, sum(sum(pages)) OVER () AS all_pages
@@ -230,6 +230,7 @@ def _read_reasons(connection: Connection, late: Sequence[WatchNotice]) -> list[_
             return _Reason(_("The account that its list is checked for is disabled."))
         stretch, slowed = _read_stretch(site, watch)
         limit = payer_reasons[watch.payer] or slowed
+        # A slowed watch is blamed on the payer's limit, unless an outage explains it better.
         past_outage = next((outage for outage in standstills if outage.explains(watch.since)), None)
         if (
             watch.kind is Concern.SLOWED

@@ -2,11 +2,13 @@
 
 A watch is *late* two intervals after its last complete check, or after the watch began if that is
 later. The rule ignores causes, so it also catches unforeseen ones. Until a domain has a complete
-check, a check of its newest ads counts. A running first attempt, as after a restart, gets an hour.
+check, a check of its newest ads counts. If the first attempt since then is still running, as after
+a restart, the watch has an hour's grace.
 
-If a user's share of requests is too small, their intervals are *stretched*. A late watch is then
-only *slowed*. It is *stopped* once two stretched intervals have passed or an attempt ends early. A
-provider's plan renewal shortens those intervals, so a slowed watch gets one to catch up.
+If a user's share of requests is too small, their intervals are *stretched* (lengthened). A late
+watch is then only *slowed*, and is *stopped* once two stretched intervals have passed or an attempt
+ends early. Intervals shrink when a provider's plan renews, so a slowed watch then has one interval
+to catch up.
 
 Pages and alarms compute this on demand, so they need no worker; `watch_notices` only stores what
 notifications must report once. `every` is the site's check interval for watches.

@@ -72,7 +72,7 @@ class Debts:
     """
 
     def __init__(self, connection: Connection, share: float, ahead: timedelta = AHEAD) -> None:
-        """Compute the current debts by replaying the last day's requests in order."""
+        """Replay the last day's requests. A burst may use `ahead`'s worth of the share."""
         self._burst_limit = share * (ahead / DAY)
         self._large_debt = self._burst_limit + max(share * (AHEAD / DAY), 1)
         self._used = Counter[int]()
@@ -87,7 +87,7 @@ class Debts:
 
     @property
     def large_debtors(self) -> list[int]:
-        """The IDs of users who must wait for a large debt, which does not delay other users."""
+        """The IDs of users who must first pay off a large debt, while other users continue."""
         return [user for user, debt in self._debts.items() if debt >= self._large_debt]
 
     @property

@@ -19,7 +19,7 @@ from ppcfetch.tracking.shares.domain_shares import Demand
 from ppcfetch.tracking.shares.share import MEAN_SPREAD
 
 NAME_SEARCHES = ""
-"""The pseudo-domain under which a user's brand alerts' searches for names are counted."""
+"""The pseudo-domain for the searches by name that a user's brand alerts send."""
 
 # One row per user and domain: the daily checks that the user pays for, and the searches per check.
 # A domain is checked at the shortest interval that any user wants. Users split that cost by their

@@ -64,8 +64,7 @@ class DomainShares:
     whole: float = 0
     """The user's searches for a whole period. Ignored if lower than `searches`."""
     has_agreed: bool = False
-    """Whether an agreed first check has used searches in this period. `weekly` then has
-    priority."""
+    """Whether a large first check ran in this period. `weekly` needs then have priority."""
 
     @cached_property
     def renewed(self) -> "DomainShares":
@@ -125,6 +124,7 @@ class DomainShares:
         large.sort(key=lambda name: (-self.demands[name].cost, name))
 
         def fits(index: int) -> bool:
+            # Could this domain afford one check, if all costlier domains got only one page?
             name, cost = large[index], self.demands[large[index]].cost
             demands = renewed.with_costs(dict.fromkeys(large[:index], 1)).demands
             parts = replace(renewed, demands={**demands, name: Demand(inf, cost)}).parts()
@@ -137,6 +137,8 @@ class DomainShares:
 
         A check may exceed its domain's allocation, or costly domains would go unchecked from
         mid-period on. It must leave half the allocation of each cheaper domain that is not large.
+        With `has_agreed`, the `weekly` domains may use everything, and the others must also leave
+        the `weekly` searches.
         """
         parts, weekly = self.parts(), self.weekly if self.has_agreed else {}
         remaining, for_rivals = self.searches, self.searches - sum(weekly.values())

@@ -92,6 +92,7 @@ def _fit_new_check(
     if size.checked_at is None:
         ceiling = price.ordinary
     needed = _estimate_needed(size, short, due.replaces)
+    # At a provider, a check that could not finish reads one page, except for the monthly retry.
     if budget.available and (
         size.partly_read_ads or needed > max(min(ceiling, budget.available(needed)), price.ordinary)
     ):

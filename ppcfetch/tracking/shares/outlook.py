@@ -82,6 +82,7 @@ class Outlook:
             starts[name] = self._forecast([check])[0][name]
             if starts[name] is Start.AFTER_RENEWAL:
                 template = _("Agree in your inbox, and the rest of its ads can be read after {}.")
+                # `Start.NOW` only keeps this sentence from being replaced below.
                 reasons[name], starts[name] = template.format(self._renewal_text), Start.NOW
         blocked = {name: start for name, start in starts.items() if start in _DELAY_TEMPLATES}
         return reasons | {

@@ -65,6 +65,7 @@ WHERE fetches.state = 'active' AND reason = 'schedule' AND fetches.kind = 'full'
     AND payer IS NULL
 """)
 
+# One row per user with large scheduled checks in progress: the ID, then the fields of `UnderWay`.
 _SELECT_LARGE_CHECKS = text("""
 SELECT asked_by, CAST(sum(max_searches - searches) AS bigint), bool_or(
     checked_at IS NULL AND attempts = 0 AND (wait_reason = ANY(CAST(:limits AS text[]))) IS NOT true
@@ -93,8 +94,7 @@ class Shares:
     """The searches that each user would still get if all users needed as many as possible."""
     demands: _Demands = field(default_factory=dict)
     slower: Mapping[tuple[int, str], float] = field(default_factory=dict)
-    """The interval's stretch factor for each domain that is slower than the user's other
-    domains."""
+    """The factor that lengthens each interval, for domains slower than their user's others."""
     ordinary: int = ORDINARY_SEARCHES
     """The most searches that a check may use without consent."""
     renewed: "Shares | None" = None
@@ -308,6 +308,7 @@ def note_billed_stretch(connection: Connection, every: timedelta | None, pace: P
         if not _round_up(shares.left[user]):  # A watch that is usually on time has then stopped.
             usual = user_shares.renewed.stretch_by_domain()
             factors = {name: factor if usual[name] > 1 else 1 for name, factor in factors.items()}
+        # Store the lowest factor for the user, and an override for each slower domain.
         lowest = min(factors.values())
         user_factors |= {user: lowest} if lowest > 1 else {}
         slower |= {(user, name): factor for name, factor in factors.items() if factor > lowest}

@@ -46,7 +46,7 @@ class Turns:
         self._limits, self._waiting = shares.room_by_domain(), shares.waiting()
         self._reserved = under_way.searches if under_way.has_first_check else 0
         self._spent_by_cost = Counter[int]()
-        # Count at most one check per expensive domain. All other spending counts under cost 1.
+        # Each expensive domain counts with at most one check. Other domains count under cost 1.
         for demand in shares.demands.values():
             if demand.cost > 1 or demand.had_first_check:
                 domain_spent = min(demand.used_today, spent_today)
@@ -110,6 +110,7 @@ class Turns:
         return fitted
 
     def _may_check_now(self, name: str) -> bool:
+        """Return whether a domain's check fits both today's rate and the unreserved searches."""
         demand = self._shares.demands[name]
         spent = sum(used for cost, used in self._spent_by_cost.items() if cost <= demand.cost)
         reserved = self._reserved

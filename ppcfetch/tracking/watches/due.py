@@ -1,12 +1,12 @@
 """Compute when a domain's ads are due for an automatic check, and describe that time on pages.
 
 Watches, lists and brand alerts each have a check interval ("rhythm" in the SQL). A domain is due
-one interval after its last complete check, plus up to 25% jitter so that domains drift apart. There
-is no stored calendar to repair after an outage. The exceptions:
+one interval after its last complete check, plus up to 25% jitter so that domains drift apart. No
+calendar is stored, so none needs repair after an outage. Only three things move the due time:
 
 - A scheduled check that began after the due time and failed is retried with backoff. If the
   archive's listing broke off, only the first retry is early, because each costs all its pages.
-- A user who stops a check delays only their own next check.
+- A user who cancels a check delays only their own next check.
 - A last check dated in the future means that the clock was set back, so the domain is due now.
 
 A user's intervals are *stretched* (lengthened) to fit that user's *share* of automatic requests. A

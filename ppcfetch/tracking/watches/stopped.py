@@ -61,6 +61,7 @@ def read_stopped_due(
         _SELECT_DUE_WATCHES, {"every": every, "domains": list(stopped)}
     ):
         row = stopped[watch.domain]
+        # Skip a watcher whose own limit blocks the check: a scheduled check would be blocked too.
         is_watch_limit = row.limited_by in {WaitReason.SHARE, WaitReason.DAILY_ALLOWANCE}
         if not (is_watch_limit and row.payer == str(watch.user_id)):
             fetch = fetch_of(row)

@@ -305,7 +305,10 @@ def _fit_stopped(
 def _select_within_share(
     connection: Connection, read_due: Callable[..., list[Due]], share: float, pages: int | None
 ) -> list[Due]:
-    """Return the checks that may start now. One user's debt never delays a shared domain."""
+    """Return the checks that may start now without exceeding the share.
+
+    Users far over their share are left out, so that their domains can be charged to other watchers.
+    """
     if not (due := read_due()):
         note_held_back(connection, (), pages)
         return due
