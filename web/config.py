@@ -54,7 +54,7 @@ class SiteConfig:
     examples: tuple[str, ...] = ()
     """Domains that the start page suggests."""
     fetches_at_once: int = 20
-    """The maximum number of concurrent checks per user."""
+    """The maximum number of concurrent interactive checks per user."""
     pages_per_day: int | None = None
     """How many archive pages a user's requests may use per day; None for no limit."""
     contact: str | None = None
@@ -72,8 +72,9 @@ class SiteConfig:
     is_public_as_demo: bool = False
     """Whether `public` is true only because that is the default with the emulator."""
     source_problem: str = ""
-    """Why no checks run: `is_drill`, or a source that would mix real and sample ads."""
+    """Why no checks can run (`is_drill`, or real and sample ads would mix); normally empty."""
     source_advice: str = ""
+    """What an operator can do about `source_problem`."""
     previews: int = 2_000
     """The maximum number of ads per domain whose content is downloaded automatically."""
     is_drill: bool = False

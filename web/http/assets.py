@@ -48,6 +48,7 @@ class StaticFiles:
         self._application = application
         self._headers = static_headers(https=https)
         self._files = {url: _load_file(FOLDER / name) for name, url in addresses.items()}
+        # Keyed by the parts around the hash, such as ("/static/site", "css").
         self._for_any_hash = {
             tuple(_HASH_PATTERN.split(url)): replace(file, caching="no-store")
             for url, file in self._files.items()

@@ -98,7 +98,7 @@ def install(app: Flask, forms: Mapping[str, Form]) -> None:
             render_form = forms.get(request.endpoint or "")
             if render_form:
                 response = render_form(status, text)
-            elif is_long_form():
+            elif is_long_form():  # it has much typed text, which must not be lost
                 response = show_unsent(status, _with_request_id(status, text))
             else:
                 response = _redirect_back(status, text, error)

@@ -104,7 +104,7 @@ def is_foreign(sent: Request) -> bool:
 
 
 def is_of_another_account() -> bool:
-    """Return whether a user is signed in who differs from the form's `AUTHOR_FIELD`, if any."""
+    """Return whether the form's `AUTHOR_FIELD` names somebody other than the signed-in user."""
     author = request.form.get(AUTHOR_FIELD)
     user = None if author is None else current_user()
     return user is not None and author != str(user.id)

@@ -47,7 +47,7 @@ class Health:
     schema: bool
     """This release is compatible with the database's schema."""
     stream: bool
-    """Redis accepts writes. Otherwise new jobs are stored, but wait for a worker's next sweep."""
+    """Redis accepts writes. Otherwise new jobs wait until a worker polls the database."""
     takes_writes: bool = True
     """The database accepts writes. Otherwise the site is read-only."""
     outdated: str = ""

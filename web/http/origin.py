@@ -62,6 +62,7 @@ def _apply_origin(initial: SiteConfig, origin: Origin) -> SiteConfig:
     if origin.kind is AdKind.INVENTED:
         return replace(config, invented=True, archive_site=None)
     if origin.kind is AdKind.REAL:
+        # Real data must not become public merely through the demo's default.
         public = initial.public and not initial.is_public_as_demo
         return replace(
             config, invented=False, archive_site=PUBLIC_ARCHIVE, examples=(), public=public

@@ -230,7 +230,9 @@ def install(app: Flask) -> None:
 def _authorise_request() -> Response | None:
     """Return None to allow the request, or a redirect to sign-in or to second-factor setup.
 
-    A long form is refused rather than redirected, so that the error page can preserve its text.
+    A form with much typed text (`is_long_form`) is refused rather than redirected, so that the
+    error page can give the text back.
+
     Raises: Unauthorized, Forbidden.
     """
     endpoint = request.endpoint

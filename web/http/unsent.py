@@ -34,7 +34,9 @@ _LABELS = {
     "words": _("Brand words"),
     "accounts": _("Advertiser IDs"),
 }
-"""Labels by text field. In a field's name, a colon is followed by a domain or a row's key."""
+"""The label of each text field. A key ending in ":" is a prefix, as in `name:oak.example`.
+
+The rest of such a field's name is a domain, or the key of a report's row."""
 
 
 def label_of(field: str) -> str | None:

@@ -3,7 +3,8 @@
 Browsers are identified by a session cookie, and API clients by an API key. Views also use this
 module to sign users in and out, and its hooks set Cache-Control according to who made the request.
 
-Public pages look up the session only if there is a cookie, and set cookies only for flash messages.
+Public pages look up the session only if there is a cookie. They set no cookies, except for flash
+messages and for the CSRF token of a form.
 """
 
 from datetime import timedelta
@@ -43,7 +44,7 @@ def site() -> SiteConfig:
 
 
 def cookie_name(name: str = SESSION, *, https: bool, under_prefix: bool = False) -> str:
-    """Add the prefix that makes browsers reject a planted cookie, if the site uses https.
+    """Prefix a cookie's name on an https site, so that browsers reject an injected cookie.
 
     The stricter `__Host-` requires the cookie path `/`, so a site that is served under a path
     (`under_prefix`) uses `__Secure-`.
@@ -72,7 +73,7 @@ def set_cookie(response: Answer, name: str, value: str, length: timedelta | None
 
 
 def session_token() -> str:
-    """Return the session token issued during this request, else the cookie's, else ""."""
+    """Return the token issued during this request, or else the cookie's. Empty if there is none."""
     if "new_token" in g:
         return str(g.new_token)
     # Earlier releases put no port in the cookie's name. If the fallback picks up the token of

@@ -63,7 +63,8 @@ def search() -> str | Answer:
         return _open_domain((reference and reference.domain) or query)
     catalogue = services().catalogue
     words = SearchWords.parse(plain(query, MAX_TYPED))
-    # A % or currency symbol, or search syntax, means a text search. A slash suggests a URL.
+    # Search ad texts if the query has a % or currency symbol, or search syntax. Symbols and parser
+    # warnings (`notes`) do not count in a query with a slash, which is probably a URL.
     has_price_symbol = signs_in(query[:MAX_TYPED]) and "/" not in query
     if has_price_symbol or words.filters or words.excluded or (words.notes and "/" not in query):
         return _render_results(_run_search(query), check=None, why="")
