@@ -34,7 +34,7 @@ from web.rendering.costs import (
 from web.rendering.formatting import plain, time_tag
 
 NEARLY = 0.9
-"""Finding this fraction of the archive's total counts as complete, because the total is rounded."""
+"""The archive's total is rounded, so this fraction of its lower bound counts as complete."""
 JUST_NOW = timedelta(minutes=1)
 
 
@@ -156,6 +156,7 @@ def _checked_bar(
             hint = _("Compare it with the address of the advertiser’s page in the archive.")
             return Bar(State.NO_ADVERTISER, no_ads, joined(headline, hint), needs_care=True)
         return Bar(State.NONE, no_ads, joined(headline, disclaimer))
+    # Almost all known ads were missing (`shrunk`), or their removal is confirmed (`lost`).
     if complete.shrunk or complete.lost:
         return Bar(State.SHRUNK, headline, joined(_describe_missing_ads(complete)), needs_care=True)
     caveat = ""

@@ -47,6 +47,7 @@ def wait_of(waiting: Waiting, now: datetime) -> str:
     if waiting.is_blocked:
         return _("Checks cannot start at the moment. This one will start as soon as possible.")
     waited = now - waiting.since
+    # If no worker has picked the check up promptly, a running job is also ahead of it.
     jobs_ahead = waiting.ahead + (waited > PROMPT)
     if not jobs_ahead:
         return ""

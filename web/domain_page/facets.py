@@ -38,7 +38,7 @@ SHOWN = {
 
 @dataclass(frozen=True, slots=True)
 class Option:
-    """A link that selects a filter value, or deselects it if `is_on`."""
+    """A link that selects a filter value, or deselects it if `is_on`. `words` is its label."""
 
     words: str
     address: str
@@ -154,7 +154,7 @@ def heading_of(page: DomainPage, selection: Selection) -> str:
                 )
                 return _("{}, at some time: {} of {}").format(name, count_text, total_text)
             if looked_up == total:
-                return _("{}, {}: none of {}").format(name, _look_up_date(page), total_text)
+                return _("{}, {}: none of {}").format(name, _describe_as_of(page), total_text)
             return _("{}: none found so far").format(name)
     if placements:
         heading = _("{}, at some time: {}").format(", ".join(placements.values()), heading)
@@ -163,7 +163,7 @@ def heading_of(page: DomainPage, selection: Selection) -> str:
     return heading if _is_complete(page, selection.query.shown) else _("{} so far").format(heading)
 
 
-def _look_up_date(page: DomainPage) -> str:
+def _describe_as_of(page: DomainPage) -> str:
     when = next((absence.looked_up_at for absence in page.choice.absences), None)
     return _("as of {}").format(day(archive_day(when))) if when else _("when last looked up")
 
@@ -239,6 +239,7 @@ def _options(
         values = sorted(offered, key=lambda value: (-counts[value], value))
         if facet is not Facet.COUNTRY:
             values = values[: _MAX_ADVERTISERS if facet is Facet.ADVERTISER else MOST]
+    # For these facets, a value without a count is unknown rather than zero.
     default = None if facet in {Facet.SHOWN, Facet.PLATFORM, Facet.COUNTRY} else 0
     if selected and selected not in values:
         values = [selected, *values]

@@ -53,7 +53,7 @@ def checks_of(
 
 
 def _found_by(fetch: Fetch, events: Sequence[event.Event]) -> Sequence[event.Event]:
-    return [news for news in events if news.fetch_id == fetch.id]
+    return [change for change in events if change.fetch_id == fetch.id]
 
 
 def _summary(fetch: Fetch, events: Sequence[event.Event], *, is_oldest: bool) -> str:
@@ -63,12 +63,13 @@ def _summary(fetch: Fetch, events: Sequence[event.Event], *, is_oldest: bool) ->
         return ", ".join(filter(None, (STATES[fetch.state], progress)))
     if is_oldest and fetch.new == fetch.found:
         return _("First check: {}").format(count_ads(fetch.found))
+    # In a takedown, almost all running ads leave Google's ad archive early.
     takedown_events = (
-        news for news in events if news.kind is Kind.TAKEN_DOWN or news.ends_takedown
+        change for change in events if change.kind is Kind.TAKEN_DOWN or change.ends_takedown
     )
     if takedown_event := next(takedown_events, None):
         return describe(takedown_event).label
-    if new_ads := sum(news.new_ads for news in events):
+    if new_ads := sum(change.new_ads for change in events):
         return plural(new_ads, "{} new ad", "{} new ads")
     if fetch.shrunk or not (fetch.found or fetch.is_refresh):
         return (

@@ -41,7 +41,10 @@ class _NewsCard:
 
 
 def is_rival_of(viewer: int | None, domain: DomainName) -> bool:
-    """Return whether the user with the ID `viewer` follows the domain only as a rival."""
+    """Return whether a user follows the domain only as a rival, and not as a client.
+
+    `viewer` is the user's ID, or None for an anonymous visitor, who follows nothing.
+    """
     return viewer is not None and bool(services().catalogue.read(read_rivals, viewer, [domain]))
 
 

@@ -12,26 +12,23 @@ from web.http.visitor import services
 
 
 def with_faces(page: DomainPage, groups: Sequence[Alike]) -> Sequence[SameAds]:
-    """Convert groups of outlines to groups of ads, fully loading one representative of each.
+    """Convert groups of outlines to groups of ads, fully loading one sample ad of each.
 
-    The representative is the first ad with a picture, or else the first ad.
+    The sample is the first ad with a picture, or else the first ad. Other ads that are not loaded
+    yet become placeholders.
     """
-    representatives = [
+    samples = [
         next((outline for outline in group if outline.has_picture), group[0]) for group in groups
     ]
-    full_ads = [
-        representative.stored for representative in representatives if representative.stored
-    ]
-    if len(full_ads) < len(representatives):
-        full_ads = list(services().catalogue.read(read_whole, page.domain, representatives))
+    full_ads = [sample.stored for sample in samples if sample.stored]
+    if len(full_ads) < len(samples):
+        full_ads = list(services().catalogue.read(read_whole, page.domain, samples))
     return [
         SameAds(
             tuple(
-                ad
-                if outline is representative
-                else outline.stored or stand_in(page.domain, outline)
+                ad if outline is sample else outline.stored or stand_in(page.domain, outline)
                 for outline in group
             )
         )
-        for group, representative, ad in zip(groups, representatives, full_ads, strict=True)
+        for group, sample, ad in zip(groups, samples, full_ads, strict=True)
     ]

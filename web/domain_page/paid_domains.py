@@ -155,22 +155,23 @@ def sentence_of(page: AdvertiserPage) -> str:
         other_name = _("Pays for ads to one domain known here: {}.")
         return (same_name if paid.has_its_name else other_name).format(paid.domain.unicode)
     count = number(page.active_domains)
-    phrase, phrase_count = shared_words(active)
+    phrase, sharing_domains = shared_words(active)
     if not phrase:
         return _("Pays for ads to {} domains that were looked up here.").format(count)
-    if phrase_count == page.active_domains:
+    if sharing_domains == page.active_domains:
         return _("Pays for ads to {} domains, usually with “{}”.").format(count, phrase)
     return _("Pays for ads to {} domains, for {} of them usually with “{}”.").format(
-        count, number(phrase_count), phrase
+        count, number(sharing_domains), phrase
     )
 
 
 def shared_words(domains: Sequence[PaidDomain]) -> tuple[str, int]:
-    """Return the phrase shared by the most domains' usual headlines, and the number of domains.
+    """Find the phrase that most domains' commonest headlines share. Return (phrase, domain count).
 
-    The phrase must occur for at least two domains and half of all; otherwise return `("", 0)`. The
-    longest phrase wins a tie. Numbers may differ: "Save 20 today" and "Save 30 today" give "Save …
-    today".
+    At least two domains, and at least half of all, must share it; otherwise return `("", 0)`. The
+    longest phrase wins a tie.
+
+    Numbers may differ: "Save 20 today" and "Save 30 today" give "Save … today".
     """
     occurrences: dict[tuple[str, ...], list[str]] = defaultdict(list)
     for paid in domains:

@@ -1,8 +1,8 @@
 """Build the table of advertisers ("payers") on a domain page, for `render`.
 
 Each row explains the advertiser's verdict: whether it is the domain's own account, a partner such
-as an agency, or "somebody else". Somebody else with active ads is shown first, as a warning.
-`viewer` is the ID of the user whose verdicts apply.
+as an agency, or a third party ("somebody else", `WARNS`). Third parties with active ads come first,
+as warnings. Users can override verdicts, so functions take the user's ID as `viewer`.
 """
 
 from collections.abc import Iterator, Sequence
@@ -70,6 +70,7 @@ def page_of_payers(page: DomainPage, wanted: int, viewer: int | None) -> PayerPa
     last_page = max(-(-len(all_ids) // _PAGE_SIZE), 1)  # division that rounds up
     current = min(max(wanted, 1), last_page)
     page_ids = all_ids[(current - 1) * _PAGE_SIZE : current * _PAGE_SIZE]
+    # `page.payers` is limited in size, so load the other advertisers of this table page.
     if page.as_of and (missing := [key for key in page_ids if key not in by_id]):
         loaded = read(read_payers, page.domain, page.as_of, count=0, also=missing, viewer=viewer)
         by_id |= {advertiser.advertiser_id: advertiser for advertiser in as_visible(loaded)}

@@ -235,6 +235,7 @@ def _render(page: DomainPage, selection: Selection, *, is_update: bool = False) 
             lambda advertiser: [advertiser.advertiser_id],
         )
     )
+    # An advertiser's page also lists the domains that it advertises.
     paid = page.advertiser and paid_domains(page.advertiser.advertiser_id, page.named.rows)
     by_size = tuple(paid.rows if paid else ())
     domains = tuple(in_place(by_size, ids_on_screen("named"), lambda row: [row.domain.name]))
@@ -312,7 +313,7 @@ def _summary(page: DomainPage, selection: Selection) -> str:
 
 
 def _related_domains(page: DomainPage) -> Sequence[DomainName]:
-    """Return the advertisers' other domains; none for a visitor who may not browse."""
+    """Return the advertisers' other domains, unless `read_domain` hid them from this visitor."""
     advertisers = [payer for payer in page.payers if payer.elsewhere]
     if not advertisers or page.domain.advertiser_id:
         return ()

@@ -176,7 +176,7 @@ def selection_from(domain: DomainName, arguments: Mapping[str, str], today: date
         period=period,
         platform=parse_platform(platform) if platform else None,
     )
-    if query.on and query.shown is Shown.RUNNING:  # Running ads are not recorded for past days.
+    if query.on and query.shown is Shown.RUNNING:  # Only the latest running ads can be listed.
         query = replace(query, shown=Shown.ACTIVE)
     order = one_of(Order, arguments.get("sort")) or _default_order(query.shown)
     page = arguments.get("page", "")[:_MAX_PAGE_DIGITS]

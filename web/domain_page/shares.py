@@ -1,7 +1,7 @@
 """Build the "Who pays" box of a domain page: how the running ads divide among advertisers.
 
-A warning is an advertiser with the verdict "somebody else": neither the domain's owner nor a
-partner.
+Each advertiser (`Payer`) may have a verdict: the domain's owner, a partner, or a third party
+(`WARNS`). Third parties are shown as warnings. Active ads are those shown in the last 30 days.
 """
 
 from collections.abc import Sequence
@@ -30,14 +30,16 @@ class _Shares:
     other_warnings: int
     """How many of the `other_payers`, the advertisers without a row, are warnings."""
     idle: Sequence[Payer]
-    """Recent advertisers without running ads that are warnings or need a review."""
+    """Active advertisers without running ads: warnings, unclassified or due for review.
+
+    If no ads run at all, the most recent other advertiser is added."""
     more_idle: int
     warnings: int
     """The number of warnings in the last 30 days, whether or not their ads still run."""
 
 
 def shares_of(page: DomainPage, *, is_signed_in: bool) -> _Shares:
-    """Count running ads by advertiser; for a past day, count the ads of the 30 days before it."""
+    """Count running ads by advertiser; for a past day, count the ads that were active then."""
     running = page.as_of and page.as_of.running
     if running:
         ads, total, count = running.by_advertiser, running.total, len(running.by_advertiser)

@@ -55,6 +55,7 @@ def reading_form(
         return None
     wanted = [stored for stored in shown if is_missing(stored)]
     if page.backlog.words and page.backlog.is_transcribing:
+        # Include text ads whose screenshot still awaits OCR.
         text_ads = (stored for stored in shown if stored.ad.format is AdFormat.TEXT)
         wanted += [
             stored for stored in text_ads if stored.content.picture and not stored.content.source

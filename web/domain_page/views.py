@@ -92,6 +92,7 @@ def progress(domain: str) -> Answer:
     if "content" in args:
         is_outdated = args["content"] != content_of(page)
     else:
+        # Without a hash, update a page that shows no ads although some are stored.
         is_outdated = args.get("shown", 0, type=int) == 0 < page.ads
     if is_outdated:
         return make_response(render.render_update(selection), HTTPStatus.OK, FILLS)
@@ -130,8 +131,7 @@ def refresh(domain: str) -> Answer:
     name = target_of(domain)
     g.back = url_for("domains.show", domain=name.name)
     with suppress(AlreadyFresh):  # it was checked while the page was open: show the result
-        # "Read all" agrees to a cost. Another button on an outdated page must not be mistaken for
-        # it.
+        # Only "Read all" consents to a cost; another button on an outdated page must not.
         consent = {"yes": True, "no": False}.get(request.form.get("read_all", ""))
         request_check(name, require_user(), gives_consent=consent, is_visit="visit" in request.form)
     response = redirect(g.back, HTTPStatus.SEE_OTHER)

@@ -25,6 +25,7 @@ LOCKS = 64
 FIRST_ADS = ((3, 0.15), (10, 0.5), (60, 1), (600, 2))
 """Pairs of (maximum age of the check, poll interval) in seconds, for a page without ads yet."""
 MORE_ADS = ((10, 1), (60, 2), (600, 5))
+"""The same pairs for a page that has ads. Beyond the last age, the interval is `SELDOM`."""
 SELDOM = 15
 READING = 2
 """The longest poll interval, in seconds, while a user waits for ad texts and pictures."""

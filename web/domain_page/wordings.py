@@ -1,6 +1,6 @@
 """Build the two tabs of a domain page: the table of wordings and the gallery of ad cards.
 
-A wording is a text that several ads share. Equal ads form one row or card. They are grouped and
+A wording is one distinct text of the ads. Equal ads form one row or card. They are grouped and
 sorted as outlines (lightweight records), and only the visible groups are fully loaded. When an open
 page is updated, `kept` lists the ad IDs on screen, whose rows and cards stay in position.
 """

@@ -31,6 +31,7 @@ def _show() -> Response:
         return redirect(url_for("accounts.show_sign_in", next=here()), HTTPStatus.SEE_OTHER)
     read, order = services().catalogue.read, "name" if request.args.get("by") == "name" else None
     cursor = _CURSOR_PATTERN.fullmatch(request.args.get("after", ""))
+    # In the default order, by running ads, a cursor must include the count.
     if cursor is None or (cursor["domain"] and not (order or cursor["running"])):
         raise BadRequest("`after` names no place in the index")
     if order:

@@ -80,6 +80,7 @@ class TimeAxis:
             i for i, (x, name) in enumerate(ticks) if name.isdigit() and x <= _MAX_YEAR_X
         ]
         if not year_indexes and self.days > _YEAR_CHART_DAYS:
+            # Four days after the 28th is always in the next month.
             month = self.first if self.first.day == 1 else self.first.replace(day=28) + 4 * _DAY
             ticks[0] = ticks[0][0], format_date(month, "MMM y", LOCALE)
         min_widths: dict[tuple[float, str], int] = {}
@@ -216,7 +217,11 @@ class ActivityChart:
 
     @property
     def areas(self) -> Sequence[tuple[AdFormat, str]]:
-        """Each format's SVG path, in days and ads. All reach down to 0, so the tallest is first."""
+        """(format, SVG path) pairs, in units of days and ads.
+
+        Every area reaches down to zero, so the tallest comes first and the others are drawn over
+        it.
+        """
         start, stacked, areas = (self.first - self.axis.first).days, [0] * len(self.totals), []
         for ad_format in self.formats:
             stacked = list(map(add, stacked, self.levels[ad_format]))

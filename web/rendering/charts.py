@@ -1,4 +1,4 @@
-"""Compute the geometry of the small offer charts, which `parts/charts.html` draws.
+"""Compute the geometry of the small offer charts, which templates draw as SVG.
 
 An offer is a promise in an ad, such as "20% off". Its steps are its successive amounts, such as
 $80, $60, $80. The x axis runs from 0 to 100 over the days of `Period.charted`.

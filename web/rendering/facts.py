@@ -85,9 +85,9 @@ class ShownFacts:
     endings: tuple[str, str] = ("", "")
     """The `remark` and the `caveat` with their punctuation, as `change` ends with them."""
     fall_ground: str = ""
-    """In a report, the stored key of the fact that a down arrow depends on."""
+    """The key under which a stored report tracks the down arrow, in case it proves wrong."""
     idle_ground: str = ""
-    """In a report, the stored key of the fact that "none since" depends on."""
+    """The corresponding key for the statement "none since …"."""
 
     @property
     def difference(self) -> float:
@@ -300,11 +300,12 @@ def _removal_markers(activity: Activity, axis: TimeAxis, today: date) -> Iterato
 
 
 def _event_marker(event: Event) -> ChartMark:
-    text = describe(event)
-    edge = event.day + _DAY if event.kind in FALLS else event.day  # Ads drop a day later.
+    line = describe(event)
+    # A cutback or stop is dated to the ads' last day, so the chart drops one day later.
+    edge = event.day + _DAY if event.kind in FALLS else event.day
     level = max(event.act.before, event.act.after) if event.act else 0
     ads = abs(event.act.after - event.act.before) if event.act else 0
     label = _MARKER_LABELS[event.kind]
     return ChartMark(
-        edge, event.kind, label, text.sentence, text.path, level, event_id=event.id, ads=ads
+        edge, event.kind, label, line.sentence, line.path, level, event_id=event.id, ads=ads
     )

@@ -45,6 +45,7 @@ def next_check_of_page(page: DomainPage) -> str:
 def next_check_of_list(kept: KeptList) -> str:
     """Describe a list's next check, by the faster of the user's and the owner's schedule."""
     user, read = current_user(), services().catalogue.read
+    # Each schedule is (user ID, interval of watches). None leaves only the lists' own intervals.
     schedules = [(user.id, site().schedule_every)] if user and kept.watched else []
     is_owner = user is not None and user.id == kept.user_id
     if not is_owner and services().lists.get(kept.id, kept.user_id).watched:
