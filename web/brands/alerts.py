@@ -67,7 +67,7 @@ def show(domain: str) -> Response:
     review_filter = one_of(Review, request.args.get("review")) or Review.UNKNOWN
     user_id = require_user().id
     findings = read(read_review, user_id, alert.id, review_filter, page=rows.asked_page())
-    count_waiting()
+    count_waiting()  # Updates the menu's count of pending reviews.
     return make_response(
         render_template(
             "brands/findings.html",

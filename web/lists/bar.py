@@ -90,8 +90,7 @@ def bar_of(
         if unchecked:  # The size of an unchecked domain is unknown.
             template = _("Done in about {}, or later if the remaining domains are large.")
         eta = template.format(roughly(forecast)) if forecast else left_of(totals)
-        # Drop or replace the estimate if checks wait, the quota is too small, or requests are
-        # halted.
+        # Drop or replace the estimate if checks wait, the quota is short, or requests halt.
         eta = eta if forecast or not waiting else ""
         eta = describe_shortfall(pace.quota if pace else None, max(requests, running)) or eta
         eta = "" if pace and (pace.continues_at or pace.outage) else eta

@@ -1,6 +1,6 @@
 """Handle the forms on a domain list's page: check, cancel, watch, share, rename and delete.
 
-A check fetches a domain's ads once. Watching a list has its domains checked regularly.
+A check fetches a domain's ads once. The domains of a watched list are checked regularly.
 """
 
 from datetime import timedelta
@@ -25,7 +25,10 @@ SHARED = _("Everybody who signs in here can see this list now, but cannot change
 
 
 def wish(user_id: int, window: timedelta | None = None) -> BulkRequest:
-    """Return the options for checking a user's lists. `window` overrides a check's maximum age."""
+    """Return the options for checking a user's lists.
+
+    `window` overrides the age at which a domain's last check counts as outdated.
+    """
     return requests().wish(user_id, window)
 
 
@@ -52,7 +55,7 @@ def watch(list_id: int) -> Answer:
         services().lists.unwatch(list_id, user.id)
     else:
         services().lists.watch(list_id, user.id)
-        agree_as_sent()
+        agree_as_sent()  # Records the user's consent to the cost that the form showed.
     return _redirect_to_list(list_id)
 
 

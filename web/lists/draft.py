@@ -42,9 +42,11 @@ class Draft:
     domains: Sequence[DomainName]
     repeated: int = 0
     refused: Sequence[Entry] = ()
+    """The entries that are not valid domains."""
     description: str = ""
     """The format that the input was read as."""
     beginning: str = ""
+    """The start of the input, for error messages."""
     problem: str | None = None
     """An error message, if the draft cannot become a list."""
     columns: Sequence[Column] = ()

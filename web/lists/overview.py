@@ -43,7 +43,7 @@ _INITIAL_OFFERS, _MAX_OFFERS = 10, 200
 
 
 def overview_of(kept: KeptList) -> Mapping[str, object]:
-    """Return the template context of `lists/overview.html` for a list.
+    """Return the template context of `lists/overview.html` for the domain list `kept`.
 
     An invalid period in the URL falls back to the default period, with an error message.
     """

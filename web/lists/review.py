@@ -24,13 +24,13 @@ from web.lists.table import choice_from
 
 @blueprint.get("/lists/<int:list_id>/review")
 def review(list_id: int) -> str:
-    """Show the list's unreviewed advertisers, the most suspicious first."""
+    """Show the list's unreviewed and disputed advertisers, the most suspicious first."""
     user, choice = require_user(), choice_from(list_id, request.args)
     domain_list = services().lists.get(list_id, user.id)
     rows = services().catalogue.read(
         read_list_review, user.id, list_id, choice.text, page=choice.page
     )
-    count_waiting()
+    count_waiting()  # Updates the menu's count of pending reviews.
     return render_template("lists/review.html", kept=domain_list, text=choice.text, found=rows)
 
 

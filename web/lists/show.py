@@ -67,9 +67,9 @@ def show(list_id: int) -> str:
 def progress(list_id: int) -> Answer:
     """Answer a poll with the new progress bar, or with 204 if it has not changed.
 
-    A page that shows no numbers yet is replaced entirely once there are some, since nothing on it
-    could shift unexpectedly. An unfinished overview section polls with `part=overview`, and gets a
-    notice once its data is complete.
+    When the first domain has been checked, the whole page is replaced (by the htmx headers
+    `FILLS`), since it has no results yet that could shift unexpectedly. An unfinished overview
+    section polls with `part=overview`, and gets a notice once its data is complete.
     """
     domain_list = services().lists.get(list_id, require_user().id)
     if request.args.get("part") == "overview":

@@ -43,7 +43,7 @@ class Account:
     has_name: bool
     """Whether it is named like the domain, which an impostor can be too."""
     seen_as: Verdict | None = None
-    """The verdict that applies for the user, even if they have not given one themselves."""
+    """The effective verdict for the user, which may also be an operator's or inferred."""
     if_allowed: Verdict = Verdict.PARTNER
     """The verdict to store if the user ticks this account."""
 
@@ -74,6 +74,8 @@ def read_accounts(connection: Connection, domain: DomainName, user_id: int) -> S
     for account_id, name, ads in rows:
         account = accounts[domain.name, account_id]
         has_name = account.record.likeness is Likeness.SAME
+        # Ticking stores "own" for a likely own account, or for "somebody else" who is named like
+        # the domain. Any other advertiser becomes a partner.
         likely_verdict = account.verdict or suggest(account.record, 0)
         is_own = likely_verdict is Verdict.OWN or (likely_verdict is Verdict.OTHER and has_name)
         offered.append(

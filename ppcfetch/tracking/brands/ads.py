@@ -183,6 +183,7 @@ def match_queued(connection: Connection) -> int:
     ocr_hits = _read_ocr_hits(connection, [ad for ad in ads if ad.is_quiet], alerts)
     for alert in alerts:
         if hits[alert.id] or ocr_hits[alert.id]:
+            # The user may have removed a word since the alerts were read.
             current_words = connection.scalar(_LOCK_ALERT, {"alert": alert.id}) or ()
             valid = [hit for hit in hits[alert.id] if hit["word"] in current_words]
             _correct_hits(connection, alert, ocr_hits[alert.id], valid)
@@ -214,7 +215,11 @@ def match_stored(connection: Connection) -> int:
 
 
 def _first_hit(ad: Row[Any], alert: Row[Any], *, is_fresh: bool) -> _Hit | None:
-    """Return an ad's first match with an alert, or None. Only an `is_fresh` hit can be news."""
+    """Return an ad's first match with an alert, or None.
+
+    Without `is_fresh` the hit cannot be news: its text is older than the alert's words, or is only
+    our own correction.
+    """
     for word, ad_text in _find_brand_words(ad, alert):
         return {
             "target": ad.domain,
@@ -247,7 +252,7 @@ _cached_domain_in = lru_cache(maxsize=1_000)(domain_in)
 def _read_ocr_hits(
     connection: Connection, ads: Sequence[Row[Any]], alerts: Sequence[Row[Any]]
 ) -> defaultdict[int, set[tuple[str, str]]]:
-    """Return, by alert ID, the (advertiser, creative) IDs of the ads quoted from a picture."""
+    """Map alert IDs to the (advertiser, creative) keys of `ads` with a stored hit from OCR."""
     params = {
         "alerts": [alert.id for alert in alerts],
         "advertisers": [ad.advertiser_id for ad in ads],

@@ -133,7 +133,7 @@ def read_full_alerts(connection: Connection, user_id: int) -> Sequence[DomainNam
 
 
 class Alerts:
-    """Stores users' changes to brand alerts. Workers do the searching in their next sweep."""
+    """Stores users' changes to brand alerts. Workers do the searching in the background."""
 
     def __init__(self, engine: Engine) -> None:
         self._engine = engine
@@ -154,7 +154,7 @@ class Alerts:
             "searches": searches_for(words),
         }
         with self._transaction(user_id, domain) as connection:
-            count_alone(connection, user_id)
+            count_alone(connection, user_id)  # Locks the user, so that `MAX_ALERTS` holds.
             alert = connection.execute(_LOCK_ALERT, params).first()
             alert = alert or connection.execute(_INSERT_ALERT, params).first()
             if alert is None:
@@ -175,7 +175,8 @@ class Alerts:
         with self._transaction(user_id, domain) as connection:
             alert_id = connection.scalar(_LOCK_FOR_REVIEW, {"user": user_id, "domain": domain.name})
             for target in targets:
-                # An advertiser's review is stored as a verdict below, unless it is "unrelated".
+                # The finding's row stores a domain's review, or "unrelated". Any other review of an
+                # advertiser is stored as a verdict, after the loop.
                 on_row = review is not Review.UNKNOWN and not (target.advertiser_id and verdict)
                 row_review = review.value if on_row else None
                 params = {"alert": alert_id, "target": target.name, "review": row_review}

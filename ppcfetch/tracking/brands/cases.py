@@ -26,7 +26,7 @@ from ppcfetch.words import plain
 MAX_ADS = 10_000
 """A case includes at most this many ads, the most recently shown."""
 MAX_PAYERS = 50
-"""At most this many advertisers of a look-alike domain are listed, the largest."""
+"""Only this many of a look-alike domain's largest advertisers are listed."""
 
 _SELECT_ALERT = text(f"""
 SELECT id, words FROM brand_alerts WHERE id IN ({alerts_of(":user")}) AND domain = :brand
@@ -99,6 +99,7 @@ WHERE alert.id IN ({alerts_of(":user")}) ORDER BY domain
 """)
 
 _UNCLEARED = {Review.UNKNOWN, Review.OTHER}
+"""A finding with one of these reviews is still under suspicion. Any other review clears it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -143,7 +144,7 @@ class Standing:
 
     domain: DomainName
     verdict: Verdict | None
-    """How the user classified the advertiser, or else a look-alike domain that it advertises."""
+    """The user's verdict. Without one, `OTHER` is inherited from a look-alike it advertises."""
     has_case: bool
     is_unrelated: bool
 

@@ -36,8 +36,7 @@ class Review(StrEnum):
     OWN = Verdict.OWN.value
     PARTNER = Verdict.PARTNER.value
     UNRELATED = "unrelated"
-    """It only shares the name. Not a verdict: it says nothing about who may advertise the
-    domain."""
+    """The suspect only shares the name. This says nothing about who may advertise the domain."""
 
     @property
     def verdict(self) -> Verdict | None:
@@ -128,8 +127,10 @@ LEFT JOIN LATERAL (
 ) known ON true
 WHERE said_at IS NOT NULL OR named IS NOT NULL
 """
-"""One row per finding, with its effective review. Only the alert owner's reviews clear a finding.
-`said_at` is when its first ad with a brand word was found."""
+"""Selects one row per finding, with its effective review.
+
+Only verdicts of the alert's owner and their team count. `said_at` is when the suspect's first ad
+with a brand word was found."""
 
 ITS_ADS = "brand_ads WHERE alert_id = finding.alert_id AND advertiser_id = finding.target"
 QUOTE = "jsonb_build_array(creative_id, word, quote, from_picture)"

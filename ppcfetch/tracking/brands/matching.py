@@ -30,7 +30,7 @@ _SEPARATOR_PATTERN = re.compile("[,;\r\n\u3001\uff0c]")
 _LOOK_ALIKE_DIGITS = {"i": "1", "l": "1", "o": "0"}
 _LONG_WORD_SWAPS = {"i": "l", "l": "[Ii]", "m": "rn", "w": "vv|VV"}
 _SHORT_WORD_SWAPS = {"i": "l(?=[A-Z])|(?<=[A-Z]{2})l", "l": "(?<=[a-z])I|(?<=[A-Z])I(?=[a-z])"}
-"""In short words, swapping i and l counts only with odd case: "MaIl" matches "Mall", "Mail" not."""
+"""In short words, i and l swap only in an odd case: "Mall" matches "MaIl", but not "Mail"."""
 
 
 def parse_words(typed: str) -> list[str]:
@@ -126,6 +126,7 @@ def _compile_any(patterns: Iterable[str]) -> re.Pattern[str]:
 
 
 def _letter_expander(spelling: Spelling) -> Alike:
+    """Return a function that maps each letter of the spelling to a pattern of its disguises."""
     return partial(_letter_pattern, is_long=spelling.letters >= DISTINCTIVE)
 
 

@@ -195,10 +195,11 @@ def read_own_accounts(connection: Connection, keys: Collection[Key], user_id: in
 
 
 def _is_common_word(name: str, rows: Sequence[Row[Any]]) -> bool:
-    """Return whether rivals mostly, and repeatedly, write a name in lower case within a sentence.
+    """Return whether rivals' ads use a client's name as an ordinary word.
 
-    "Order today for next day delivery" does not mean a client called Next. For so short a
-    name, one text is enough while no text has the name with a capital.
+    "Order today for next day delivery" does not mean a client called Next. At least two texts, and
+    half of all, must have the name in lower case within a sentence. For a short name, one text is
+    enough as long as no text capitalises the name.
     """
     any_case = re.compile(rf"\b{re.escape(name)}\b", re.IGNORECASE)
     lower_case = re.compile(rf"\s{re.escape(name.lower())}\s")

@@ -69,7 +69,7 @@ class BrandNews:
 
     @property
     def quotation(self) -> str:
-        """The text of a rival's ad. Empty for an alert's suspect, whose review row quotes it."""
+        """The text of a rival's ad. Empty for an alert's suspect, which is quoted for review."""
         return self.quote.text if self.rival and self.quote else ""
 
     @property

@@ -86,7 +86,8 @@ WHERE alert_id = :alert
     AND check_every IS DISTINCT FROM (SELECT every FROM chosen WHERE target = found.target)
 """)
 
-# Includes checks that have just stopped at their spending limit, which the schedule would continue.
+# Selects scheduled checks that have shown a suspect to have too many ads. Includes checks that have
+# just stopped at their spending limit, which the schedule would continue.
 _SELECT_OVERSIZED_CHECKS = text(f"""
 SELECT alert.id, user_id, target FROM fetches
 JOIN brand_alerts alert ON user_id = asked_by

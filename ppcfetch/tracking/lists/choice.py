@@ -31,6 +31,7 @@ class Tab(StrEnum):
     UNREAD = "unread"
     """Domains whose ads have never been fetched completely."""
     RUNNING = "running"
+    """Domains with running ads (shown within 3 days of the last check)."""
 
 
 class Sort(StrEnum):
@@ -38,6 +39,7 @@ class Sort(StrEnum):
 
     DOMAIN = "domain"
     PAYER = "payer"
+    """The name of the advertiser with the most active ads."""
     VERDICT = "verdict"
     ACTIVE = "active"
     UNREVIEWED = "unreviewed"

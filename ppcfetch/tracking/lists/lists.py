@@ -2,7 +2,7 @@
 
 A list has one owner. If it is `shared`, every signed-in user can see it; if it is `for_team`,
 colleagues and operators can edit it. Each domain in it is a client (whom the user works for) or a
-rival. Watching a list has its domains checked for new ads regularly, and shown in the inbox.
+rival. The domains of a watched list are checked for new ads regularly, and appear in the inbox.
 """
 
 from collections.abc import Sequence
@@ -220,7 +220,7 @@ class PostgresLists:
         """Create a list and return its ID. Raises: NotAllowedNow, which says why it is refused."""
         params = {"user": user_id, "name": _clean_name(name), "most": MAX_LISTS}
         with translated(), self._writing.begin() as connection:
-            count_alone(connection, user_id)
+            count_alone(connection, user_id)  # Locks the user, so that `MAX_LISTS` holds.
             list_id: int | None = connection.scalar(_INSERT_LIST, params)
             if list_id is None:
                 if connection.scalar(_SELECT_BY_NAME, params) is not None:

@@ -71,10 +71,10 @@ def read_rivals(
 
 
 def with_roles(connection: Connection, user_id: int, events: Sequence[Event]) -> list[Event]:
-    """Annotate events for ranking, so that the user's clients come before their rivals.
+    """Annotate events for ranking, so that a client's warnings come before any news of rivals.
 
-    A client's deliberate changes get `is_known`, since the user presumably knows of them. This
-    applies only to a client that is listed with rivals, and is nowhere a rival itself.
+    A client's deliberate changes get `is_known` and rank lower, since the user presumably knows of
+    them. This applies only to a client that is listed with rivals, and is nowhere a rival itself.
     """
     notable = {event.domain for event in events if event.move or not is_routine(event)}
     rivals = read_rivals(connection, user_id, [*notable]) if notable else frozenset()

@@ -120,6 +120,7 @@ class Standing(StrEnum):
     FAILED = "failed"
     """Its last check failed or was incomplete."""
     UNREAD = "unread"
+    """No check has completed yet."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -140,13 +141,13 @@ class ListedDomain:
     checked_at: datetime | None = None
     attempted_at: datetime | None = None
     is_running: bool = False
+    """Whether a check is in progress."""
     is_asking: bool = False
     """Whether its check stopped at a spending limit, and needs a user's consent to continue."""
     active: int | None = None
     ads: int | None = None
     advertiser_id: str | None = None
-    """The advertiser to show: somebody else with active ads, or else the one with most active
-    ads."""
+    """The advertiser to show: an active "somebody else" if any, else the most active one."""
     advertiser: str | None = None
     payers: int = 0
     """The number of advertisers with active ads."""

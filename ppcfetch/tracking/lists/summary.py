@@ -38,6 +38,7 @@ LEFT JOIN domain_summaries summary ON summary.domain = domains.domain
 IS_MISSING = """
 (domains.checked_at IS NOT NULL AND summary.attempted_at IS DISTINCT FROM domains.attempted_at)
 """
+"""Whether a checked domain has no stored summary, or only a stale one."""
 
 PER_ROUND = 200
 """One call of `store_missing` stores at most this many summaries."""

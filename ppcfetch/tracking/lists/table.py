@@ -188,6 +188,7 @@ def totals_of(found: ListRows, window: timedelta = timedelta.max) -> Totals:
         unreviewed=sum(row.to_decide or 0 for row in rows),
         running=sum(row.is_running for row in rows),
         unread=sum(row.checked_at is None for row in rows),
+        # Not due: domains whose check is running, has failed, or recently stopped for consent.
         outdated=sum(
             not (row.is_running or row.standing is Standing.FAILED)
             and not (row.is_asking and row.attempted_at and age(row.attempted_at) < window)

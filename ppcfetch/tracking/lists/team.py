@@ -2,7 +2,7 @@
 
 The team is all colleagues and operators; they can edit every domain list with `for_team`. Only a
 member can set that flag, so that no outsider can choose whose verdicts on advertisers apply to a
-user. For the brand alerts of a disabled account, see `attached_alerts.detach_alerts_of`.
+user. A disabled account's brand alerts no longer search, so `attached_alerts` detaches them.
 """
 
 from sqlalchemy import Connection, text
