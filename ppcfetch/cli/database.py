@@ -1,9 +1,8 @@
 """`ppcfetch db`, `backup` and `restore`: migrate, back up and restore the database.
 
 A *drill* is a restore rehearsal: the copy contacts nobody until `db go-live`. After a restore, a
-*notice* lists what the operator must redo. A database holds one *kind* of ads: real ones, or those
-that the demo's emulator invents. A *position* is the serial number by which API clients poll for
-news.
+*notice* lists what the operator must redo. A database holds one *kind* of ads: real, or invented
+for the demo. A *position* is the serial number by which API clients poll for news.
 """
 
 from collections.abc import Iterator

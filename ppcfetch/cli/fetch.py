@@ -123,7 +123,7 @@ def _print_country(catalogue: Catalogue, configured: str | None) -> None:
 
 
 def _print_cost(catalogue: Catalogue, request: Request) -> None:
-    """Print the estimated cost at a paid provider, if it is high enough to need consent."""
+    """Print the estimated cost at a paid provider, if it exceeds that of an ordinary check."""
     if catalogue.read(read_quota) is None:
         return
     page = catalogue.state(request.domain)
@@ -139,7 +139,7 @@ def _print_cost(catalogue: Catalogue, request: Request) -> None:
     is_new = not existing and (request.force or page.freshness.is_stale(page.now, request.window))
     if is_new and price.needs_agreement:
         message = f"This check costs {describe_price(price.estimate, price.unattended)}."
-        # `unattended` is the number of searches that a check may spend without consent.
+        # `unattended` is the number of searches that a command's check may spend without consent.
         if price.estimate > price.unattended:
             message = f"This check needs about {price.estimate:,} searches."
             message += f" It stops at {price.unattended:,} to ask."
@@ -212,7 +212,7 @@ def _print_result(
     click.echo(describe_fetch(fetch))
     if fetch.warnings:
         click.echo(MALFORMED)
-    if fetch.shrunk:
+    if fetch.shrunk:  # Almost all running ads have disappeared from the archive.
         click.echo(SHRUNK)
 
 

@@ -149,7 +149,7 @@ class Target:
     """On whose behalf domains are imported, and where they are saved."""
 
     requester: str
-    """The key, such as `user:7`, by which the queue serves jobs round-robin."""
+    """The key, such as `lists:7`, by which the queue serves jobs round-robin."""
     keep: Callable[[Sequence[DomainName]], object] = lambda _domains: None
     """Saves a batch of domains in the user's list, if there is one."""
 

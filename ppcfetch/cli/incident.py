@@ -59,6 +59,7 @@ def incident(name: str, lease_seconds: float, *, as_json: bool) -> None:
                 _print_line(NOT_SHOWN)
     if as_json:
         print_json(results)
+    # `holds` means that the naive queue failed, while ours lost and repeated nothing.
     sys.exit(not all(result["holds"] for result in results))
 
 

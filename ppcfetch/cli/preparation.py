@@ -62,7 +62,7 @@ def _prepare(settings: Settings) -> None:
 
 
 def _set_up_demo(folder: Path, services: CommandServices, *, with_examples: bool) -> None:
-    """Create the demo's account if there is no operator, and its list if it is the only user.
+    """Create the demo's user unless another operator exists, and its list unless other users do.
 
     Every step is safe to repeat. The login file is published last, so a retry cannot recreate a
     list that the user has deleted.

@@ -254,7 +254,10 @@ def _check_settings(file: Path) -> None:
 
 
 def _check_country_for_worker(file: Path) -> None:
-    """Reject a mistyped country in a worker's systemd unit, as the worker cannot read `file`."""
+    """Reject a mistyped country setting in `file`, if called from a worker's systemd unit.
+
+    The worker cannot do this itself, because it cannot read the file.
+    """
     override = server_file()
     is_for_worker = "INVOCATION_ID" in os.environ and override and override.name == "workers"
     if is_for_worker and (mistake := why_country_is_unread(file)):

@@ -37,7 +37,7 @@ reason_option = click.option("--reason", help="Why; stored in the audit log.")
 
 
 def by_this_user(action: "Action", reason: str | None) -> "OperatorAction":
-    """Return an audit log entry for the system user, identified by UID as $USER can be faked."""
+    """Return an audit log entry for the system user. Uses the UID, because $USER can be faked."""
     from ppcfetch.infrastructure.audit import OperatorAction
 
     try:

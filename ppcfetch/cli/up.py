@@ -102,7 +102,7 @@ def _prepare_database(settings: Settings, stack: LocalStack) -> tuple[str | None
     """Prepare the database in a subprocess, and return `(password, warning)`.
 
     The password is None unless the demo account was just created. The warning says why workers will
-    not run, for example because the source of ads does not match the database.
+    fetch and send nothing, for example because the source of ads does not match the database.
     """
     login_file = settings.data_dir / DEMO_LOGIN
     existed = login_file.exists()

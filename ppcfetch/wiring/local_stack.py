@@ -97,7 +97,7 @@ class LocalStack:
         """
         _require_embedded_servers(self._settings)
         if self._settings.is_billed:
-            source_key(self._settings, find_source(self._settings))
+            source_key(self._settings, find_source(self._settings))  # Fails early without a key.
         self._folder.mkdir(parents=True, exist_ok=True)
         files.lock(self._folder)
         self._logs.mkdir(exist_ok=True)
@@ -267,7 +267,7 @@ def _import_shared_code() -> None:
         for module in _SHARED_CODE:
             import_module(module)
         gc.collect()
-        fill_gaps()
+        fill_gaps()  # A child that allocated in a gap of the heap would copy the whole page.
         release_memory()
 
 

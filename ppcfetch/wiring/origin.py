@@ -36,6 +36,7 @@ def start_with(database: Engine, source: Source) -> Origin:
         ):
             choose_country(connection, source.only_country, replaces=False)
         previous = read_origin(connection).source
+        # If no source is recorded yet, only a paid provider counts as a change.
         if source.is_billed if previous is None else previous.name != source.name:
             forget_verification(connection)
         return note_source(connection, source)
@@ -55,10 +56,10 @@ def refuse_unread_country(database: Engine, mistake: str) -> None:
 
 
 def open_pauses(database: Engine, source: Source, on_release: Callable[[], None]) -> PostgresPauses:
-    """Record a worker's source, and return pool pauses that also suspend it on a mismatch.
+    """Record a worker's source, and return the store that tells the worker when to pause.
 
-    `on_release` is called when the suspension ends. A worker without a source runs only custom
-    jobs, so it cannot mismatch.
+    The store also reports a pause while source and database do not match, and calls `on_release`
+    when that ends. A worker without a source runs only custom jobs, so it cannot mismatch.
     """
     if not source.address:
         return ReleasePauses(database)

@@ -33,10 +33,9 @@ SEARCHES_AT_ONCE = 5
 PREVIEWS_AT_ONCE = 24
 """The burst size for pictures: about one web page of ads."""
 SCRIPTS_A_PICTURE = 0.4
-"""The script rate relative to the picture rate. Two scripts a second get blocked within minutes."""
+"""Scripts get this fraction of the picture rate: their host blocks two a second in minutes."""
 NO_BURST = 1.1
-"""The smallest bucket: one request, plus a fraction that gives users a head start over bulk
-jobs."""
+"""The smallest bucket: one request, plus a fraction as users' head start over bulk jobs."""
 NO_LIMIT = 1000
 """At this many searches a second or more, a new bucket starts full so that no job waits for it."""
 

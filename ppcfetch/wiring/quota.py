@@ -17,7 +17,7 @@ def follow_account(
 ) -> Callable[[], None]:
     """Update the quota now, in a thread, and return a callback that updates it again when due.
 
-    The callback then calls `then`, even if the provider did not respond. The first update is
+    The callback ends by calling `then`, even if the provider did not respond. The first update is
     forced, because the API key may just have been corrected.
     """
     if not isinstance(client, ProviderClient):

@@ -23,8 +23,9 @@ from ppcfetch.wiring.drill import watch_database
 from ppcfetch.wiring.site import PATIENCE
 
 _ROUNDS_TO_PRUNE = 20
-"""Old account mail is deleted every 20 rounds (five minutes by default); it is at least a day
-old."""
+"""Old mail and unconfirmed accounts are deleted once in this many maintenance rounds.
+
+That is five minutes by default, which is enough for data that is kept for a day or more."""
 
 
 @contextmanager

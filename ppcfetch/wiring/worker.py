@@ -293,7 +293,7 @@ def _preview_access(tools: Tools, limiters: Limiters) -> PreviewAccess:
 
 
 def _preview_slots(settings: Settings) -> int:
-    """Return for how many domains previews are downloaded concurrently in the background.
+    """Return the number of domains whose previews may be downloaded at once in the background.
 
     One thread keeps several egresses (proxies) busy, so every fourth egress adds one domain.
     """
@@ -428,7 +428,7 @@ def _derive_events(database: Engine, settings: Settings, sampler: ChartSampler |
 
 
 def _make_monitor(tools: Tools) -> Callable[[], None]:
-    """Return the task that follows a sweep: check alarms, and the quota or the archive's format."""
+    """Return the task after each sweep: check alarms, and poll the quota or verify the archive."""
     settings = tools.settings
     alarms = make_alarms(tools.database, tools.redis, settings)
     if settings.is_billed:
@@ -454,7 +454,7 @@ def _require_healthy_servers(database: Engine, redis: Connections) -> None:
         partial(redis_facts, redis.rest, Keys()),
         partial(read_epoch, database),
     )
-    faults = [fault for fault in findings if fault.verdict is Verdict.BAD]
+    faults = [finding for finding in findings if finding.verdict is Verdict.BAD]
     if any(fault.away for fault in faults):
         raise Unavailable("; ".join(fault.found for fault in faults if fault.away))
     if faults:

@@ -38,7 +38,7 @@ from ppcfetch.wiring.connections import open_engine
 from ppcfetch.wiring.local_stack import running_database
 
 _DEFAULT_FILE = Path(".env")
-_DEFAULT_FOLDER = "ppcfetch-data"
+_REAL_ADS_FOLDER = "ppcfetch-data"
 _PATH = click.Path(path_type=Path)
 
 
@@ -52,7 +52,7 @@ _PATH = click.Path(path_type=Path)
     "--data-dir",
     type=_PATH,
     callback=refuse_dash,
-    help=f"Folder for real ads, at first ~/{_DEFAULT_FOLDER} (PPCFETCH_DATA_DIR).",
+    help=f"Folder for real ads, at first ~/{_REAL_ADS_FOLDER} (PPCFETCH_DATA_DIR).",
 )
 @click.option(
     "--file",
@@ -115,8 +115,7 @@ def _ask_and_save(questions: Questions, env_file: SettingsFile, stack: ExitStack
     operator = first_operator(engine, other_than=DEMO_EMAIL) if engine else None
     address, password = questions.ask_for_account(operator, partial(_has_account, engine))
     questions.ask_for_mail(address)
-    # Ignore Ctrl-C for the few seconds of saving, so that the account and the settings are both
-    # saved.
+    # Ignore Ctrl-C for a few seconds, so that the account is not saved without the settings.
     signal.signal(signal.SIGINT, lambda *_: None)
     click.echo("\nSaving …")
     url, database = open_database()
@@ -149,12 +148,12 @@ def _choose_data_dir(questions: Questions) -> None:
     """Choose a writable data folder. Add it, and any port and site URL, to the answers."""
     values = {**questions.saved, **questions.given}
     location = {name: value for name, value in values.items() if name in {"port", "site_url"}}
-    # If the file names a real source but no folder, real ads are already in the default folder.
+    # If the file names a real source but no folder, real ads are already in ./var and stay there.
     has_real_ads = questions.saved.get("source", "").strip().lower() in REAL_SOURCES
     if "data_dir" in questions.given:
         location["data_dir"] = str(data_folder(Path(values["data_dir"])).absolute())
     elif not (has_real_ads or "data_dir" in values or "database_url" in values):
-        location["data_dir"] = str(Path.home() / _DEFAULT_FOLDER)
+        location["data_dir"] = str(Path.home() / _REAL_ADS_FOLDER)
     folder = questions.settings(**location).data_dir
     nearest = next(path for path in (folder, *folder.absolute().parents) if os.path.lexists(path))
     if "database_url" not in values and not (os.access(nearest, os.W_OK) and nearest.is_dir()):

@@ -194,8 +194,7 @@ class Questions:
         default = self.saved.get("mail_from", email.text)
         sender = sender or self._ask("Send mail from", "--mail-from", default)
         trial = {"mail_url": url, "mail_from": sender}
-        # Whoever first sets up mail receives the alarms. If they were turned off since, they stay
-        # off.
+        # Whoever first sets up mail receives the alarms. Alarms turned off later stay off.
         alarms = self._current_value("alarm_mail") or (None if saved_url else email.text)
         alarm_setting = {
             "alarm_mail": email.text if alarms and alarms == self.old_address else alarms
@@ -232,6 +231,7 @@ class Questions:
         if server != self._typed_server:
             self._typed_user = None
         self._typed_server = server  # The default for a retry, so Enter keeps mail on.
+        # Never reuse the saved login for a different server.
         if server != old_server:
             old = None
         question = f"User name at the mail server, or {_NO_MAIL}"
@@ -252,7 +252,10 @@ class Questions:
         return f"{'smtps' if has_tls else 'smtp'}://{login}{server}"
 
     def _retry(self, attempt: Callable[[Mapping[str, str]], _T]) -> _T:
-        """Call `attempt` with `given`; if interactive, retry with prompts until it succeeds."""
+        """Call `attempt` with the preset answers, then with none (so it prompts) until it works.
+
+        In non-interactive mode, the first error is raised.
+        """
         given = self.given
         while True:
             try:
@@ -289,7 +292,7 @@ class Questions:
 
 
 def _contact_source(settings: Settings) -> str:
-    """Test the source with a free request (account or Google page); return a confirmation."""
+    """Read a provider's account or one page from Google, both free. Return a confirmation."""
     source = find_source(settings)
     with ExitStack() as stack:
         client = open_client(stack, settings, source.address)
